@@ -300,8 +300,8 @@ class RobotRuntime:
             concerned |= self._take(item, now_ns, outputs)
             if self._stopped:
                 return outputs
-        if not concerned and self._wake_ns is not None and self._planned_ticks > 1:
-            # Most frames of a large swarm are overheard; nothing was left to do before they came.
+        if not concerned and self._wake_ns is not None and now_ns < self._wake_ns:
+            # Most frames of a large swarm are overheard; what is left to do has its time.
             return outputs
         self._wake_ns = None
         if ticked:
