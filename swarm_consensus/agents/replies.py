@@ -77,12 +77,7 @@ def read_shares(body: bytes, marks: str, options: Sequence[str]) -> list[float]:
     text = (choice.message.content or '').rpartition('</think>')[2]
     index = _chosen(text, marks, options)
     if index is None:
-        if choice.finish_reason == 'length':
-            raise AnswerError(
-                'the answer is cut off before it names a label: a model that thinks first needs '
-                'more tokens, as by request: \'{"max_tokens": 4000}\''
-            )
-        raise AnswerError(f'the model answers with none of the labels: {shown(text.encode())}')
+        raise AnswerError(_why_none(text, marks, options, cut=choice.finish_reason == 'length'))
     tokens = (choice.logprobs and choice.logprobs.content) or ()
     for token in reversed(tokens):
         if _bare(token.token) == marks[index] and token.top_logprobs:
@@ -111,6 +106,22 @@ def _chosen(text: str, marks: str, options: Sequence[str]) -> int | None:
             return index
     named = [i for i, option in enumerate(options) if words == _WORD.findall(option.casefold())]
     return named[0] if words and len(named) == 1 else None
+
+
+def _why_none(text: str, marks: str, options: Sequence[str], *, cut: bool) -> str:
+    """Say why a text is no answer."""
+    said = shown(text.encode())
+    first, *rest = _WORD.findall(text.casefold()) or ['']
+    if rest and rest in [_WORD.findall(option.casefold()) for option in options]:
+        for mark, option in zip(marks, options, strict=True):
+            if first == mark.casefold():
+                return f"the model contradicts itself: it answers {said}, and {mark} is '{option}'"
+    if cut:
+        return (
+            f'the answer is cut off before it names a label: {said}; a model that thinks first '
+            'needs more tokens, as by request: \'{"max_tokens": 4000}\''
+        )
+    return f'the model answers with none of the labels: {said}'
 
 
 def _bare(token: str) -> str:

@@ -43,11 +43,16 @@ def test_an_answer_is_a_mark_or_its_label(text: str) -> None:
 
 @pytest.mark.parametrize(
     'text',
-    ['', None, 'D', 'maybe', 'A or B', 'A door is open', 'not open', 'A) closed', 'B C', '42'],
+    ['', None, 'D', 'maybe', 'A or B', 'A door is open', 'not open', 'B C', '42'],
 )
 def test_another_answer_is_none(text: str | None) -> None:
     with pytest.raises(AnswerError, match='none of the labels'):
         read_shares(completion(text), 'ABC', DOOR.labels)
+
+
+def test_a_mark_with_the_label_of_another_is_called_a_contradiction() -> None:
+    with pytest.raises(AnswerError, match=r"contradicts itself.*'A\) closed', and A is 'open'"):
+        read_shares(completion('A) closed'), 'ABC', DOOR.labels)
 
 
 @pytest.mark.parametrize(
