@@ -31,6 +31,11 @@ class RobotSearches:
         """Whether a mission has this robot, or is about to."""
         return bool(self.won or self.holder)
 
+    @property
+    def idle(self) -> bool:
+        """Whether this robot is not about to come forward, and `changes` has nothing to tell."""
+        return not self.won and self._told.keys() == self.tasks.keys()
+
     def changes(self) -> tuple[list[str], list[Task]]:
         """Return which searches have ended since the last call, and which are new."""
         ended = [name for name in self._told if name not in self.tasks]

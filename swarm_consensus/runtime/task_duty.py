@@ -34,6 +34,7 @@ class TaskDuty:
 
     :ivar until_ns: until when it is on duty for sure, by its own clock; 0: it is not.
     :ivar leaving: it is to go off duty.
+    :ivar due_ns: when it is to be renewed or ended next.
     """
 
     def __init__(
@@ -45,7 +46,7 @@ class TaskDuty:
         self._proposals = proposals
         self.until_ns = 0
         self.leaving = False
-        self._due_ns = 0
+        self.due_ns = 0
         # Whether the log is applied here as far as it was when this robot booted.
         self._caught_up = False
         # Until when the duty of an earlier boot is kept up; 0: its program was not heard yet.
@@ -54,7 +55,7 @@ class TaskDuty:
     def leave(self, now_ns: int) -> None:
         """Go off duty, as soon as nobody is at work."""
         if not self.leaving:
-            self._due_ns = now_ns
+            self.due_ns = now_ns
         self.leaving = True
 
     def keep(self, heard: bool, on_duty: bool, held: Collection[HeldTask], now_ns: int) -> None:
@@ -65,7 +66,7 @@ class TaskDuty:
         :param on_duty: the robot takes tasks.
         :param held: what the log has awarded to it.
         """
-        if now_ns < self._due_ns:
+        if now_ns < self.due_ns:
             return
         ttl_ms = self._settings.duty_ns // MILLISECOND
         former = max([mine.former for mine in held], default=0)
@@ -89,9 +90,9 @@ class TaskDuty:
 
         def ended(outcome: Outcome | None) -> None:
             if isinstance(outcome, TaskResult):
-                self._caught_up, self._due_ns = True, 0
+                self._caught_up, self.due_ns = True, 0
 
-        self._due_ns = now_ns + RETRY_NS
+        self.due_ns = now_ns + RETRY_NS
         self._proposals.propose(TASKS, Renew(self._robot, NO_BOOT, 0), ended)
 
     def _renew(self, incarnation: int, ttl_ms: int, now_ns: int) -> None:
@@ -107,6 +108,6 @@ class TaskDuty:
                 self.leaving = False
 
         period_ns = self._settings.renew_ns
-        self._due_ns = now_ns + (period_ns if ttl_ms else min(period_ns, RETRY_NS))
+        self.due_ns = now_ns + (period_ns if ttl_ms else min(period_ns, RETRY_NS))
         operation = Renew(self._robot, incarnation, ttl_ms)
         self._proposals.propose(TASKS, operation, ended, self._settings.duty_ns)

@@ -31,7 +31,7 @@ from swarm_consensus.protocols.tasks import AddTaskWithData, TaskRecord, TaskSta
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
-from swarm_consensus.runtime.features import NEVER, Feature
+from swarm_consensus.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.runtime.held_tasks import worker_to_come
 from swarm_consensus.runtime.task_claims import TaskClaims
 from swarm_consensus.runtime.task_commands import TASKS, TASKS_WITH_DATA
@@ -54,6 +54,8 @@ from swarm_consensus.transport.guard import Receipt
 
 # Most tasks of one page.
 RECORDS_MAX = 1_000
+# How late a robot with nothing to do may notice what only time brings, such as a silent program.
+LOOK_NS = 100 * MILLISECOND
 
 
 class TaskFeature(Feature):
@@ -282,14 +284,19 @@ class TaskFeature(Feature):
         return {'task_problems': self._reports.problems, 'bids_bent': self.bidder.bent}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while this robot is on duty, or has tasks."""
-        idle = not self._used or (
-            self._worker is None
-            and not self._duty.leaving
-            and (self._departing_ns is None or self._handed_back)
-            and not self._work.held
-        )
-        return NEVER if idle else 1
+        """Return 1 while this robot has a task or is about to; on duty it looks now and then."""
+        if not self._used:
+            return NEVER
+        departing = self._departing_ns is not None and not self._handed_back
+        if self._work.held or self._duty.leaving or departing:
+            return 1
+        if self._worker is None:
+            return NEVER
+        bids_as_it_is = (self.bidder.worker is None) == bool(self._searches.holder)
+        if not (self.bidder.idle and self._searches.idle and bids_as_it_is):
+            return 1
+        due_ns = min(self._duty.due_ns, now_ns + LOOK_NS)
+        return ticks_until(due_ns, now_ns, self._config.tick_ns)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Let ticks pass."""

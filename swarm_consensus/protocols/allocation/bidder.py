@@ -127,6 +127,11 @@ class Bidder:
         own = self._own_bundle()
         return tuple(own.path)
 
+    @property
+    def idle(self) -> bool:
+        """Return whether this robot bids for nothing, and has nothing to work out or pass on."""
+        return not (self._stale or self._relays or self._sends or self.bundle.names or self.path)
+
     def winners(self, task: str) -> tuple[str, ...]:
         """Return who gets an open task as far as is known here; () for nobody."""
         if self._assignment is not None:

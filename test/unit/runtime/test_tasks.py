@@ -676,6 +676,21 @@ def test_without_tasks_and_robots_on_duty_nobody_stays_awake() -> None:
     assert swarm.world.steps - before < 1.5 * idle
 
 
+def test_robots_on_duty_without_a_task_sleep_between_their_looks() -> None:
+    swarm = Swarm(3, tasks=PATIENT)
+    swarm.elect()
+    on_duty(swarm)
+    swarm.run(3.0)
+    tick_ns, awake = swarm.world.config('r1').tick_ns, 0
+    for _ in range(100):
+        swarm.run(0.033)
+        awake += sum(swarm.world.runtime(robot).sleep_ns() <= tick_ns for robot in swarm.robots)
+    assert awake < 200
+    add(swarm, 'r1', 'late', 100.0)
+    swarm.run(0.5)
+    assert who_goes(swarm, 'late') == ['r2']
+
+
 @pytest.mark.parametrize(
     ('settings', 'text'),
     [
