@@ -157,26 +157,21 @@ def suppress(
     A box goes if it overlaps a better one of its class by more than `overlap_max`, as the area of
     their intersection over that of their union.
     """
-    order = np.argsort(-scores, kind='stable')
-    boxes = corners[order]
-    # Classes side by side, so that boxes of two never meet.
-    span = float(np.abs(boxes).max(initial=0.0)) * 2.0 + 1.0
-    left, top, right, bottom = np.ascontiguousarray(boxes.T)
-    shift = classes[order] * span
-    left, right = left + shift, right + shift
-    areas = (right - left) * (bottom - top)
-    alive = np.ones(len(order), np.bool_)
-    kept: list[int] = []
-    first = 0
-    while len(kept) < count_max:
-        first += int(alive[first:].argmax()) if first < len(order) else 0
-        if first >= len(order) or not alive[first]:
+    # By class, the best first. Classes do not meet, so a round takes the best of each at once.
+    left = np.lexsort((-scores, classes))
+    sides = np.ascontiguousarray(corners.T)
+    areas = (sides[2] - sides[0]) * (sides[3] - sides[1])
+    kept = np.zeros(len(scores), np.bool_)
+    for _ in range(count_max):
+        if not len(left):
             break
-        kept.append(first)
-        rest = slice(first + 1, None)
-        wide = np.minimum(right[rest], right[first]) - np.maximum(left[rest], left[first])
-        high = np.minimum(bottom[rest], bottom[first]) - np.maximum(top[rest], top[first])
-        shared = np.maximum(wide, 0.0) * np.maximum(high, 0.0)
-        alive[rest] &= shared <= overlap_max * (areas[rest] + areas[first] - shared)
-        first += 1
-    return np.asarray(order[kept], np.intp)
+        labels = classes[left]
+        best = left[np.searchsorted(labels, labels)]
+        kept[best] = True
+        own, other = sides.take(left, axis=1), sides.take(best, axis=1)
+        common = np.minimum(own[2:], other[2:]) - np.maximum(own[:2], other[:2])
+        wide, high = np.maximum(common, 0.0)
+        shared = wide * high
+        left = left[(left != best) & (shared <= overlap_max * (areas[left] + areas[best] - shared))]
+    found = np.flatnonzero(kept)
+    return found[np.argsort(-scores[found], kind='stable')[:count_max]]
