@@ -2,7 +2,8 @@
 Which moving object it is that comes into view after all robots had lost it.
 
 The robot that sees it first decides, as one tracker with all detections would: by how likely each
-lost object is to be there, whoever saw it last.
+lost object is to be there, whoever saw it last. What its own track was until now is one of them,
+also if that had stopped, or was lost too briefly for the others to hear of it.
 """
 
 from __future__ import annotations
@@ -26,7 +27,9 @@ def reidentified(
     :param seen: ids of the objects that robots see elsewhere.
     """
     ids = np.array([each.id for each in before.identities], np.int64)[before.groups]
-    lost = np.flatnonzero(before.tracks.astray & ~np.isin(ids, [0, *seen]))
+    itself = np.array(before.tracks.robots)[before.tracks.owners] == track.robots[track.owners[0]]
+    itself &= before.tracks.numbers == track.numbers[0]
+    lost = np.flatnonzero((before.tracks.astray | itself) & ~np.isin(ids, [0, *seen]))
     if not len(lost):
         return 0
     worth = returns(settings, joined([track, before.tracks.take(lost)]))

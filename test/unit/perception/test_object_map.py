@@ -292,6 +292,20 @@ def test_a_thing_that_all_have_lost_has_its_id_with_whoever_sees_it_next(away, s
     assert (find(assert_same(team), found, 0.3) == start) is same
 
 
+def test_a_thing_that_has_stopped_beside_a_lost_one_keeps_its_id_between_glimpses() -> None:
+    team = Team(1)
+    stops, lost = np.array([0.0, 0.0, 0.0]), np.array([0.0, 5.0, 0.0])
+    for step in range(30):
+        stops = stops + [0.15 if 4 <= step < 14 else 0.0, 0.0, 0.0]
+        lost = lost + [0.05, -0.12, 0.0]
+        team.look([('cup', stops), ('cup', lost)])
+    start = find(assert_same(team), ('cup', stops))
+    for _ in range(3):
+        team.look([], ())
+    team.look([('cup', stops)])
+    assert find(assert_same(team), ('cup', stops)) == start
+
+
 def test_what_robots_agree_on_already_changes_nothing() -> None:
     """Which tracks are one object is the same with and without their ids."""
     team = Team(4)
