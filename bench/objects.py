@@ -137,9 +137,10 @@ def _recorded(recording: Recording) -> list[dict[str, Any]]:
         tracked = pool.map(partial(moments, recording, seed=SEED), ROBOTS)
         known = dict(zip(ROBOTS, tracked, strict=True))
         shared = list(pool.map(partial(_shared, recording, known), RADIOS))
+        mates = objects_mates.rows(recording, SEED, pool)
     alone = [_alone(each, recording) for each in known.values()]
     return [
         *_figures('the worst robot alone', alone, goals=False),
         *sum(shared, []),
-        *objects_mates.rows(recording, SEED),
+        *mates,
     ]

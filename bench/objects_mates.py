@@ -11,7 +11,10 @@ multi-camera tracking", 2016.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from concurrent.futures import Executor
 from dataclasses import dataclass, replace
+from functools import partial
+from statistics import fmean
 from typing import Any
 
 import numpy as np
@@ -35,6 +38,9 @@ SEEN_S = 3.0
 # A place is said only by who claims to know it at least so well.
 KNOWN_M = 0.25
 WORSE_MAX = 2.0
+# With five things one mix-up moves IDF1 by several points, for any tracker: scores are means.
+SEEDS = 6
+PEER = 'one tracker with all'
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,8 +82,38 @@ class Score:
     error_cm: float
 
 
-def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
+@dataclass(frozen=True, slots=True)
+class Scores:
+    """Of one tracker with all detections, of the map on each robot, and of each robot alone."""
+
+    centre: Score
+    swarm: list[Score]
+    alone: list[Score]
+
+
+def rows(recording: Recording, seed: int, pool: Executor) -> list[dict[str, Any]]:
     """Return the scores of the swarm, of one tracker with all detections, and of single robots."""
+    runs = list(pool.map(partial(_scores, recording), range(seed, seed + SEEDS)))
+    found = []
+    for name in ('mota', 'idf1'):
+        centre = np.array([getattr(each.centre, name) for each in runs])
+        swarm = np.array([min(getattr(one, name) for one in each.swarm) for each in runs])
+        alone = np.array([max(getattr(one, name) for one in each.alone) for each in runs])
+        title, peer, behind = f'moving robots, {name.upper()}', float(centre.mean()), centre - swarm
+        found += [
+            row(title, float(swarm.mean()), '%', 'higher', peer - WORSE_MAX, peer=PEER,
+                peer_value=peer),
+            row(f'{title} behind that tracker, worst seed', float(behind.max()), 'points'),
+            row(f'{title} behind that tracker, best seed', float(behind.min()), 'points'),
+            row(f'{title} of the best robot alone', float(alone.mean()), '%', 'higher'),
+        ]  # fmt: skip
+    error = fmean(max(one.error_cm for one in each.swarm) for each in runs)
+    peer = fmean(each.centre.error_cm for each in runs)
+    return [*found, row('moving robots, RMSE', error, 'cm', peer=PEER, peer_value=peer)]
+
+
+def _scores(recording: Recording, seed: int) -> Scores:
+    """Return the scores of one run; the seed says which labels are wrong."""
     seen = replace(
         recording,
         measurements={
@@ -99,25 +135,11 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
             said.append(_of_map(robot))
 
     run(known, Radio(), seed, watch)
-    centre = score(truth, _centre(seen, stamps, seed))
-    swarm = [score(truth, said) for said in maps]
-    alone = [score(truth, [_of_tracker(each.tracks) for each in known[robot]]) for robot in ROBOTS]
-    found = []
-    for name in ('mota', 'idf1'):
-        least = min(getattr(each, name) for each in swarm)
-        best = max(getattr(each, name) for each in alone)
-        peer = getattr(centre, name)
-        found += [
-            row(f'moving robots, {name.upper()}', least, '%', 'higher', peer - WORSE_MAX,
-                peer='one tracker with all', peer_value=peer),
-            row(f'moving robots, {name.upper()} of the best robot alone', best, '%', 'higher'),
-        ]  # fmt: skip
-    error = max(each.error_cm for each in swarm)
-    found.append(
-        row('moving robots, RMSE', error, 'cm', peer='one tracker with all',
-            peer_value=centre.error_cm)
-    )  # fmt: skip
-    return found
+    return Scores(
+        score(truth, _centre(seen, stamps, seed)),
+        [score(truth, said) for said in maps],
+        [score(truth, [_of_tracker(each.tracks) for each in known[robot]]) for robot in ROBOTS],
+    )
 
 
 def _truth(recording: Recording, stamps: Sequence[int]) -> list[Truth]:
