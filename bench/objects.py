@@ -120,15 +120,19 @@ def _figures(name: str, scores: Sequence[Score], goals: bool) -> list[dict[str, 
 
 
 def rows() -> list[dict[str, Any]]:
-    """Return what a map costs, and the figures of the recording that DATA names, if it does."""
-    costs = objects_cost.rows() + objects_latency.rows()
-    archive = os.environ.get('DATA')
-    if not archive:
-        return costs
-    recording = read(Path(archive))
-    # Without true poses robots have their odometry, and no common frame.
-    figures = _recorded(recording) if recording.truth else objects_odometry.rows(recording, SEED)
-    return [*costs, *figures]
+    """Return what a map costs, and the figures of the recordings that DATA names, by commas."""
+    archives = [Path(name) for name in os.environ.get('DATA', '').split(',') if name]
+    recordings = [read(archive) for archive in archives]
+    found = objects_cost.rows() + objects_latency.rows()
+    for archive, recording in zip(archives, recordings, strict=True):
+        # Without true poses robots have their odometry, and no common frame.
+        if recording.truth:
+            figures = _recorded(recording)
+        else:
+            figures = objects_odometry.rows(recording, SEED)
+        name = archive.name.partition('.')[0]
+        found += [each | {'name': f'{name}: {each["name"]}'} for each in figures]
+    return found
 
 
 def _recorded(recording: Recording) -> list[dict[str, Any]]:
