@@ -8,7 +8,7 @@ if(NOT CMAKE_CXX_STANDARD)
 endif()
 
 option(SWARM_CONSENSUS_MODULES
-  "Install our Python modules beside the generated ones (off for an editable pip install)" ON)
+  "Install our Python modules beside the generated ones (off for pip, where setup.py does it)" ON)
 
 find_package(ament_cmake REQUIRED)
 find_package(ament_cmake_python REQUIRED)

@@ -3,8 +3,8 @@ The way in where no ROS 2 is installed: `pip install .` in a plain virtual envir
 
 It drives the same CMakeLists.txt as colcon, against the ROS 2 wheels from PyPI that stand in
 build_support/requirements.py (colcon itself does not come by here). CMake installs into a staging
-folder; its Python package goes into the wheel as such, the rest (lib/, share/, include/) as data
-files, which pip puts below the prefix of the environment.
+folder; its Python package goes into the wheel with our modules, the rest (lib/, share/, include/)
+as data files, which pip puts below the prefix of the environment.
 
 Name, version and maintainer are those of package.xml.
 """
@@ -35,13 +35,12 @@ sys.path.insert(0, str(ROOT / 'build_support'))
 from backend import EDITABLE_VARIABLE  # noqa: E402
 import interface_packages  # noqa: E402
 import requirements  # noqa: E402
+from set_up import KEPT_VARIABLE, copy_folders  # noqa: E402
 
 PACKAGE = 'swarm_consensus'
 ROS = requirements.distribution()
 BUILD = Path('build') / f'wheel-{ROS}-{sys.implementation.cache_tag}'
 STAGING = BUILD / 'staging'
-# Where set_up.py has the staging folder of an editable installation kept, and taken from.
-KEPT_VARIABLE = 'SWARM_CONSENSUS_KEPT_BUILD'
 
 
 def describe() -> dict[str, str]:
@@ -97,12 +96,8 @@ def tools_of_the_build(prefix: str) -> str:
     return '\n'.join([str(ROOT), prefix, sys.executable, *sorted(packages)])
 
 
-def build_and_stage(modules: bool) -> None:
-    """
-    Generate and compile the interfaces, and install all into the staging folder.
-
-    :param modules: whether our own Python modules go with them.
-    """
+def build_and_stage() -> None:
+    """Generate and compile the interfaces; install all but our modules into the staging folder."""
     prefix = str(ros_prefix())
     # Not added to but replaced: a ROS 2 that is sourced beside would be found first.
     environment = {
@@ -135,7 +130,7 @@ def build_and_stage(modules: bool) -> None:
             f'-DPython3_EXECUTABLE={sys.executable}',
             '-DBUILD_TESTING=OFF',
             '-DSWARM_CONSENSUS_CPP=OFF',
-            f'-DSWARM_CONSENSUS_MODULES={"ON" if modules else "OFF"}',
+            '-DSWARM_CONSENSUS_MODULES=OFF',
             f'-DSWARM_CONSENSUS_INTERFACE_PACKAGES={further.resolve()}',
         ],
         environment,
@@ -144,12 +139,13 @@ def build_and_stage(modules: bool) -> None:
 
 
 def stage_once(kept: Path) -> None:
-    """Build for an editable installation, or take over what another checkout has built."""
+    """Take over what was built of the same interfaces, or build and keep it."""
     if kept.is_dir():
         shutil.rmtree(STAGING, ignore_errors=True)
         shutil.copytree(kept, STAGING)
+        copy_folders(STAGING / 'share' / PACKAGE)
         return
-    build_and_stage(modules=False)
+    build_and_stage()
     # Whole or not at all: others may look at the same time.
     own = kept.with_name(f'{kept.name}.{os.getpid()}')
     shutil.copytree(STAGING, own)
@@ -160,22 +156,21 @@ def stage_once(kept: Path) -> None:
 
 
 class BuildPython(build_py):
-    """Put the staged Python package into the wheel; where editable, the finder beside it."""
+    """Put the staged Python package into the wheel, and our modules or the finder of them."""
 
     def run(self) -> None:
         """Build with CMake and copy."""
-        editable = EDITABLE_VARIABLE in os.environ
-        if editable and (kept := os.environ.get(KEPT_VARIABLE)):
+        if kept := os.environ.get(KEPT_VARIABLE):
             stage_once(Path(kept))
         else:
-            build_and_stage(modules=not editable)
+            build_and_stage()
         target = Path(self.build_lib)
         shutil.rmtree(target, ignore_errors=True)
         leave_out = shutil.ignore_patterns('__pycache__', '*.c')
         generated = next((STAGING / 'lib').glob(f'python3*/*-packages/{PACKAGE}'))
         for name in (PACKAGE, *interface_packages.names()):
             shutil.copytree(generated.parent / name, target / name, ignore=leave_out)
-        if editable:
+        if EDITABLE_VARIABLE in os.environ:
             # With an __init__.py the generated folder would pass for the whole package.
             (target / PACKAGE / '__init__.py').unlink()
             finder = '_swarm_consensus_editable'
@@ -183,6 +178,8 @@ class BuildPython(build_py):
             (target / f'{finder}.pth').write_text(
                 f'import {finder}; {finder}.install({str(ROOT)!r})\n'
             )
+        else:
+            shutil.copytree(ROOT / PACKAGE, target / PACKAGE, ignore=leave_out, dirs_exist_ok=True)
 
 
 class InstallData(install_data):

@@ -40,6 +40,8 @@ COMPILED = (
 COPIED = ('launch', 'config', 'models', 'worlds')
 # How many builds are kept for other checkouts and branches.
 KEPT = 8
+# Tells setup.py where its staging folder is kept, and taken from.
+KEPT_VARIABLE = 'SWARM_CONSENSUS_KEPT_BUILD'
 
 # What to do, by what the log of a failed step says. The first that matches is shown.
 REMEDIES: tuple[tuple[str, str], ...] = (
@@ -358,7 +360,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
     if stale:
         build = [*pip, '--verbose', '--no-build-isolation', '--no-deps', '--editable', str(ROOT)]
         kept = kept_build(compiled, site_packages)
-        os.environ['SWARM_CONSENSUS_KEPT_BUILD'] = str(kept)
+        os.environ[KEPT_VARIABLE] = str(kept)
         os.environ['SWARM_CONSENSUS_PARSED'] = str(ROOT / 'build' / 'parsed_interfaces')
         doing = 'compiling'
         if kept.is_dir():
@@ -366,7 +368,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
             doing = 'installing'
         log.run(f'{doing} the interfaces', build, site_packages)
         drop_old_builds(kept.parent)
-        record['compiled'] = compiled
+        record |= {'compiled': compiled, 'kept': str(kept)}
         copy()
 
 

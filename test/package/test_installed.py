@@ -2,11 +2,13 @@
 `pip install .` in a plain virtual environment, with everything fetched: what the manual promises.
 
 Nothing of this environment is used, so what the lists of requirements leave out is missed here. The
-wheel that pip builds on the way holds generated and own modules as one package.
+wheel that pip builds on the way holds generated and own modules as one package. It takes over the
+interfaces that the set-up has compiled; as a long test it compiles them too.
 """
 
 from __future__ import annotations
 
+import json
 import os
 from pathlib import Path
 import subprocess
@@ -17,7 +19,6 @@ from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.source_tree import copy_source, parsed_interfaces
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.network,
     # A compiler beside many robots.
     pytest.mark.timeout(3600),
@@ -54,14 +55,28 @@ def checked(*command: object, **options: object) -> str:
     return result.stdout
 
 
+@pytest.fixture(scope='module', params=['kept', 'compiled'])
+def interfaces(request: pytest.FixtureRequest) -> dict[str, str]:
+    """The variables that say where the build gets its interfaces from."""
+    record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
+    if request.param == 'kept' and record.exists():
+        kept = json.loads(record.read_text())['kept']
+        if Path(kept).is_dir():
+            return {'SWARM_CONSENSUS_KEPT_BUILD': kept}
+    # Optimizing what the compiler makes takes longer than the tests.
+    return {'CMAKE_BUILD_TYPE': 'None'}
+
+
 @pytest.fixture(scope='module')
-def source(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
-    """A clean copy of the source."""
+def source(
+    tmp_path_factory: pytest.TempPathFactory, repository: Path, interfaces: dict[str, str]
+) -> Path:
+    """A clean copy of the source, for each build."""
     return copy_source(repository, tmp_path_factory.mktemp('installed') / 'source')
 
 
 @pytest.fixture(scope='module')
-def prefix(source: Path, repository: Path) -> Path:
+def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
     """A plain environment that has the package installed, and all it depends on."""
     folder = source.parent / 'venv'
     checked(sys.executable, '-m', 'venv', folder)
@@ -72,9 +87,7 @@ def prefix(source: Path, repository: Path) -> Path:
         last = (reached.stdout.strip().splitlines() or [''])[-1]
         pytest.skip(f'the package index is not reachable: {last}')
     # What is compiled ahead of its first import would hide what the wheel itself brings.
-    # Optimizing what the compiler makes takes longer than the tests.
-    environment = without_bootstrap() | parsed_interfaces(repository)
-    environment['CMAKE_BUILD_TYPE'] = 'None'
+    environment = without_bootstrap() | parsed_interfaces(repository) | interfaces
     checked(*pip, 'install', '--no-compile', source, env=environment)
     checked(*pip, 'check')
     return folder
