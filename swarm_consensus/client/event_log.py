@@ -111,8 +111,13 @@ class EventLog(ClientMethods):
         """
         Return the event log of another robot.
 
-        :param robot: its name; its namespace is taken to be that name.
+        :param robot: its name; its namespace is taken to be that name. '': the robot that the
+            client asks now.
         """
+        if not robot:
+            if not self._connection.robots.several:
+                return self
+            robot = self._connection.namespace
         log = self._others.get(robot)
         if log is None:
             connection = RobotConnection(

@@ -84,8 +84,7 @@ class Sources:
             own = robot == self._robot
             stream = self._stream if own else f'@{self._robot}/{self._stream}'
             try:
-                log = self._log.of(robot) if robot else self._log
-                page = await log.read(stream, offset=offset, **options)
+                page = await self._log.of(robot).read(stream, offset=offset, **options)
             except RobotNotFoundError:
                 page = None
             if page is not None and not is_away(page):

@@ -211,6 +211,10 @@ def test_records_on_two_robots_outlive_the_one_that_wrote_them(swarm, probe, cap
             assert [record.data async for record in copy] == [b'%d' % n for n in range(20)]
             missing = await client.log.read('@robot_1/orders', timeout=WAIT_S)
             assert missing.status is Status.REFUSED and "no copy of 'orders'" in missing.reason
+        # A consumer falls back to the robot that is asked, also where that is one of several.
+        async with SwarmClient.connect(['robot_1', 'robot_2']) as client:
+            page = await client.log.of('').read('@robot_1/shared', timeout=WAIT_S)
+            assert len(page.records) == 20
 
     asyncio.run(write())
     swarm.kill(['robot_1'])
