@@ -171,11 +171,13 @@ def run(arguments: argparse.Namespace) -> int:
         executor.add_node(node)
         print('listening to /swarm/frames/*', file=sys.stderr, flush=True)
         silence = warn_of_silence(lambda: heard)
-        while not done.is_set() and rclpy.ok():
-            executor.spin_once(timeout_sec=0.2)
-        silence.cancel()
-        executor.shutdown()
-        destroy_last_node(node)
+        try:
+            while not done.is_set() and rclpy.ok():
+                executor.spin_once(timeout_sec=0.2)
+        finally:
+            silence.cancel()
+            executor.shutdown()
+            destroy_last_node(node)
     finally:
         rclpy.try_shutdown()
     return 0
