@@ -57,30 +57,35 @@ TESTS ?= $(if $(filter kilted,$(ROS)),test,$(WITH_NODES))
 PYTEST_ARGS ?=
 # Robots mostly wait, so six files of their tests run side by side, but for those that measure or start
 # many robots; and what starts none fills the time between (build_support/run_tests.py).
-ifeq ($(TESTS),test)
-RUNS := '--beside=-n auto --dist loadscope test/package test/unit test/simulation'
+# Those of test/long_tests.txt are left to TESTS=long, unless their files are named.
+CHOSEN := $(if $(filter long,$(TESTS)),long,not long)
+ifneq ($(filter $(TESTS),test long),)
+BESIDE := test/package test/unit test/simulation
 else ifeq ($(TESTS),$(WITH_NODES))
-RUNS := '--beside=-n auto --dist loadscope test/package'
+BESIDE := test/package
+endif
+ifdef BESIDE
+RUNS := '--beside=-n auto --dist loadscope -m "$(CHOSEN)" $(BESIDE)' \
+	'-n 6 --dist loadfile -m "$(CHOSEN) and not alone" test/node test/launch' \
+	'-m "$(CHOSEN) and alone" test/node'
 else
 RUNS := '$(TESTS)'
-endif
-ifneq ($(findstring --beside,$(RUNS)),)
-RUNS += '-n 6 --dist loadfile -m "not alone" test/node test/launch' '-m alone test/node'
 endif
 
 # Threads of BLAS wait by spinning, on cores that robots need.
 test soak: export OPENBLAS_NUM_THREADS := 1
 
-test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types and tests (TESTS=path, PYTEST_ARGS='-k name')
+test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types and tests (TESTS=path or long, PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
 	@$(BIN)/python build_support/run_tests.py $(RUNS) -- $(PYTEST_ARGS)
 
 SEEDS ?= 10000
 SEED_BASE ?= 1
 
-soak:  ## as many seeds of the simulations as asked, and of all random tests (SEEDS=n SEED_BASE=b)
+soak:  ## the long tests, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b)
 	@$(SET_UP) demo sim view test
 	@status=0; \
+	$(MAKE) --no-print-directory test TESTS=long || status=1; \
 	$(BIN)/swarm simulate --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	SEED_BASE=$(SEED_BASE) SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
@@ -92,7 +97,7 @@ soak:  ## as many seeds of the simulations as asked, and of all random tests (SE
 
 # mypy leaves a core free. Else each worker of pytest would compile the same modules. What is wrong
 # with them the run itself says.
-COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(TESTS) >/dev/null 2>&1
+COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(patsubst long,test,$(TESTS)) >/dev/null 2>&1
 
 lint:  ## ruff, and mypy --strict on the source
 	@$(SET_UP) demo sim view test

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from swarm_testing import long_tests
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup, heed_interrupts
 
@@ -24,6 +25,15 @@ FIGURE = 'figure'
 def pytest_configure() -> None:
     """Make a run in the background the same as one in a terminal."""
     heed_interrupts()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Mark the long tests, before `-m` chooses."""
+    listed = long_tests.pattern(long_tests.entries())
+    for item in items:
+        if listed.match(item.nodeid):
+            item.add_marker(pytest.mark.long)
 
 
 def pytest_collection_finish() -> None:

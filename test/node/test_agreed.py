@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 
-import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
@@ -57,7 +56,6 @@ def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> Non
         assert decisions[robots[0]].level == Decision.LEVEL_AGREED
 
 
-@pytest.mark.slow
 def test_three_robots_decide_alike_time_and_again_beside_a_liar(
     processes, repository, tmp_path
 ):
@@ -88,7 +86,6 @@ def test_three_robots_decide_alike_time_and_again_beside_a_liar(
             assert len(told[0].proof) > 0
 
 
-@pytest.mark.slow
 def test_of_seven_robots_two_are_killed_in_the_middle(processes, tmp_path):
     robots = RobotProcesses(processes, 7, agreed(tmp_path, 7, **{'subject.goal.support': 1}))
     robots.start_all()

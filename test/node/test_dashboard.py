@@ -327,7 +327,6 @@ def hosts(processes) -> Iterator[Namespaces]:
         yield hosts
 
 
-@pytest.mark.slow
 def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
     """Looked at from the robot that is cut off, and then from the majority."""
     robots = RobotProcesses(processes, 3)

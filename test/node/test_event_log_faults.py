@@ -202,7 +202,6 @@ class Storm:
         assert done and len(done) == len(set(done))
 
 
-@pytest.mark.slow
 @seeds(1)
 def test_no_acknowledged_record_is_lost_doubled_reordered_or_skipped(seed, processes):
     swarm = RobotProcesses(processes, 3, PARAMETERS)

@@ -66,7 +66,6 @@ def append(stream: str, data: list, **options) -> None:
     asyncio.run(write())
 
 
-@pytest.mark.slow
 def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     kafka = Kafka()
     swarm = RobotProcesses(processes, 1, {'streams': ['orders', 'poses']})

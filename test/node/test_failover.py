@@ -44,7 +44,6 @@ def describe(load: ProposalLoad) -> str:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_killed_leaders_lose_and_double_nothing(swarm, probe, figure):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
@@ -59,7 +58,6 @@ def test_killed_leaders_lose_and_double_nothing(swarm, probe, figure):
     figure(f'  from a restart to being caught up: {p50_p99([f.back for f in failovers])}')
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_five_robots_killed_at_once_again_and_again_lose_and_double_nothing(swarm, probe, figure):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)

@@ -71,7 +71,6 @@ def believe(fleet: Fleet, wet: dict[str, float]) -> None:
         fleet.at(robot, fusion_checks.believe, 'weather', 'wet', probability)
 
 
-@pytest.mark.slow
 def test_robots_in_a_line_fuse_what_all_of_them_believe(processes, figure):
     wet = {'robot_1': 0.9, 'robot_2': 0.4, 'robot_3': 0.7, 'robot_4': 0.3}
     with ExitStack() as stack:
@@ -96,7 +95,6 @@ def test_robots_in_a_line_fuse_what_all_of_them_believe(processes, figure):
     figure(f'four robots in a line, 10 % loss: all evidence everywhere {took:.2f} s after the last')
 
 
-@pytest.mark.slow
 def test_two_halves_go_on_and_mend(processes, figure):
     wet = {f'robot_{n}': p for n, p in enumerate([0.9, 0.8, 0.6, 0.2, 0.3, 0.4], start=1)}
     with ExitStack() as stack:

@@ -63,7 +63,6 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
     return robots
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('wired', [False, True])
 def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, processes, wired):
     """Also one that has another network all the time; and its own nodes go on hearing it."""
@@ -87,7 +86,6 @@ def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, proce
         probe.close()
 
 
-@pytest.mark.slow
 def test_a_robot_whose_address_changes_says_what_to_do(hosts, processes):
     robots = started(hosts, processes)
     robots['robot_3'].wait_for_output('in contact with a quorum')
@@ -98,7 +96,6 @@ def test_a_robot_whose_address_changes_says_what_to_do(hosts, processes):
     assert robots['robot_1'].alive and 'begins anew' not in robots['robot_3'].output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('heard', [False, True])
 def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
     processes, tmp_path, heard

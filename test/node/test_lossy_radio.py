@@ -13,7 +13,6 @@ from swarm_testing.namespaces import NamespacesUnavailable
 PROPOSALS = 25
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_proposals_commit_soon_under_loss_and_delay(processes, figure):
     with ExitStack() as stack:

@@ -34,7 +34,6 @@ def runs_of(folder):
     return [tuple(line.split()) for line in file.read_text().splitlines()] if file.exists() else []
 
 
-@pytest.mark.slow
 def test_the_worker_is_killed_at_every_step_of_ten(swarm, tmp_path):
     """The mission ends; each effect was had once, and what ran twice is reported as lost."""
 

@@ -12,7 +12,6 @@ from swarm_testing.overload import BUDGET, Overload
 from swarm_consensus.transport.frame import TrafficClass
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_elections_and_the_log_go_on_and_all_is_accounted_for(processes, figure):
     with Overload(processes) as swarm:

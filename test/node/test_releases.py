@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 
-import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.released import FIRST_RELEASE, sources_of
@@ -14,7 +13,6 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 
 
-@pytest.mark.slow
 def test_robots_are_updated_one_by_one_and_go_back(processes, repository, tmp_path, figure):
     """Nothing is lost, and what is new is used once all are updated, not before."""
     first = sources_of(FIRST_RELEASE, repository, tmp_path / 'first')

@@ -160,7 +160,6 @@ def fleet(processes) -> Iterator[Fleet]:
             yield fleet
 
 
-@pytest.mark.slow
 @pytest.mark.alone
 def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(fleet):
     """

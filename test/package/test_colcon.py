@@ -20,7 +20,7 @@ from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.source_tree import copy_source, parsed_interfaces
 
 # A compiler beside many robots.
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
+pytestmark = pytest.mark.timeout(3600)
 
 EXECUTABLES = (
     'consensus_node',

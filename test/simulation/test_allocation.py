@@ -26,7 +26,6 @@ from swarm_consensus.simulation.world import World
 TROUBLED_NS = 30 * SECOND
 
 
-@pytest.mark.slow
 @seeds(2, soak=2)
 def test_no_task_is_with_two_robots_and_none_is_forgotten(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()

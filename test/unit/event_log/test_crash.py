@@ -215,7 +215,6 @@ def told(tmp_path: Path) -> Iterator[Path]:
     yield path
 
 
-@pytest.mark.slow
 def test_what_was_acknowledged_survives_kill_9(tmp_path: Path, told: Path) -> None:
     folder = tmp_path / 'stream'
     folder.mkdir()

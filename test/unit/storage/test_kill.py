@@ -9,7 +9,6 @@ import subprocess
 import sys
 import time
 
-import pytest
 from swarm_testing import record_writer, snapshot_writer
 from swarm_testing.patience import WAIT_S
 
@@ -59,7 +58,6 @@ def kill(
     child.wait()
 
 
-@pytest.mark.slow
 def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) -> None:
     seed = 7
     rng = random.Random(seed)
@@ -114,7 +112,6 @@ def test_what_was_acknowledged_survives_kills(tmp_path: Path, repository: Path) 
     print(f'{writes} acknowledged writes, {boots} boots')
 
 
-@pytest.mark.slow
 def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path) -> None:
     """What is there is what so many whole writes leave: all that were told, at most one more."""
     seed = 11
@@ -155,7 +152,6 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
     print(f'{told_term} writes, {snapshots} snapshots, {boots} boots')
 
 
-@pytest.mark.slow
 def test_records_survive_kills_with_the_log_that_they_were_written_with(
     tmp_path: Path, repository: Path
 ) -> None:

@@ -52,7 +52,6 @@ def test_shares_are_two_classes_each_and_all_of_the_data_together(digits: Digits
             assert sum(label in labels for labels in shares) == owners
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('encoding', [Encoding.FLOAT16, Encoding.INT8])
 def test_five_robots_of_two_classes_learn_all_ten(
     digits: Digits, encoding: Encoding, figure
@@ -69,7 +68,6 @@ def test_five_robots_of_two_classes_learn_all_ten(
     assert found.sent_bytes == 300 * 5 * 4 * found.update_bytes
 
 
-@pytest.mark.slow
 def test_a_poisoned_robot_costs_little_with_the_robust_merge(digits: Digits, figure) -> None:
     honest = exchange(digits, SHARED, 100, rule=TRIMMED).accuracy
     poisoned = exchange(digits, SHARED, 100, rule=TRIMMED, poisoned=3).accuracy
