@@ -30,6 +30,7 @@ from swarm_consensus.missions import Cancelled, Delivery, Mission, RobotLostErro
 SHELVES = {'cup': ('A', (2.0, 1.0)), 'box': ('B', (2.0, 4.0)), 'lamp': ('C', (2.0, 7.0))}
 # A step may be told to a robot twice, and has its effect once; a lost robot has an hour to return.
 STEP: dict[str, Any] = {'delivery': Delivery.IDEMPOTENT, 'schedule_to_close': 3600}
+PATIENCE_S = 30.0  # a robot that is away for longer loses its order
 
 
 async def deliver(mission: Mission, order: dict[str, Any]) -> str:
@@ -37,7 +38,7 @@ async def deliver(mission: Mission, order: dict[str, Any]) -> str:
     while True:
         picking = False
         try:
-            async with mission.robot(at=order['shelf_at']) as robot:
+            async with mission.robot(at=order['shelf_at'], patience=PATIENCE_S) as robot:
                 await robot.activity('drive', order['shelf_at'], **STEP)
                 picking = True
                 try:

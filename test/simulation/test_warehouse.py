@@ -7,9 +7,11 @@ from dataclasses import replace
 from random import Random
 from typing import Any
 
+import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
 from swarm_consensus.missions import Registry
 from swarm_consensus.protocols.allocation import Worker
@@ -20,6 +22,8 @@ from swarm_consensus.runtime.task_events import WorkerUpdate
 
 ORDERS = 50
 STEPS = ('drive', 'pick', 'hand_over', 'put_back')
+# With the half minute of the example most of a run would be waiting.
+PATIENCE_S = 5.0
 
 
 def code(robot: str) -> Registry:
@@ -102,7 +106,10 @@ class Warehouse(MissionSwarm):
 
 
 @seeds(2)
-def test_every_order_is_delivered_once_or_put_back(seed: int) -> None:
+def test_every_order_is_delivered_once_or_put_back(
+    seed: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(warehouse, 'PATIENCE_S', PATIENCE_S)
     swarm, random = Warehouse(seed), Random(seed)
     items: dict[str, str] = {}
     for number in range(ORDERS):
@@ -121,7 +128,7 @@ def test_every_order_is_delivered_once_or_put_back(seed: int) -> None:
             victim = swarm.leader if number % 2 else random.choice(swarm.robots)
             swarm.world.crash(victim)
             # Some come back to their mission, others are given up.
-            swarm.run(random.choice((0.5, 3.0, 45.0)))
+            swarm.run(random.choice((0.5, 3.0, 2.6 * PATIENCE_S)))
             swarm.world.start(victim)
     for robot in swarm.robots:
         swarm.world.crash(robot)
