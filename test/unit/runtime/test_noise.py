@@ -42,9 +42,9 @@ def test_frames_of_noise_under_our_name_are_counted_and_change_nothing() -> None
     assert answer is not None and answer.status.answered
 
 
-@pytest.mark.parametrize(('idle_ticks', 'steps'), [(1, 1), (2, 0)])
+@pytest.mark.parametrize(('due_in_ns', 'steps'), [(0, 1), (1, 0)])
 def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
-    idle_ticks: int, steps: int
+    due_in_ns: int, steps: int
 ) -> None:
     """Most of what a robot of a large swarm hears are answers to somebody else."""
     swarm = Swarm(3)
@@ -57,7 +57,7 @@ def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
     runtime.step([])
     assert stepped.pop()
     runtime.sleep_ns()
-    runtime._planned_ticks = idle_ticks
+    runtime._wake_ns = runtime._clock.now_ns() + due_in_ns
     header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', 'r3', 1, 1, 1)
     assert runtime.step([FrameArrived(header, presence())]) == []
     assert len(stepped) == steps
