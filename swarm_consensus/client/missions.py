@@ -89,7 +89,8 @@ class MissionMethods(ClientMethods):
         :param input: any value that JSON can hold.
         :param timeout: for the end, s; afterwards the status is UNKNOWN.
         :param begin_timeout: for the beginning, s; afterwards the status is NO_QUORUM or UNKNOWN.
-        :param on_progress: called with each change of the mission.
+        :param on_progress: called with each change of the mission, from when the robot has found
+            this client in DDS.
         :returns: the `MissionRun`; `RobotNotFoundError` is raised if the robot stays away.
         """
         if not timeout > 0:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 
 import pytest
 from swarm_testing.mission_code import STEPS
@@ -40,6 +41,17 @@ async def when(condition):
             await asyncio.sleep(0.05)
 
 
+async def until_progress_arrives(client):
+    """Run missions that fail at once: feedback is lost until the robot has found its reader."""
+    told = []
+    async with asyncio.timeout(WAIT_S):
+        for number in itertools.count():
+            await ran(client, f'first_{number}', 'ten_steps', {}, on_progress=told.append)
+            if told:
+                return
+            await asyncio.sleep(0.2)
+
+
 def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
     """With every step told on the way; once it has ended it is not run again."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
@@ -47,6 +59,7 @@ def test_a_mission_is_run_and_its_end_is_the_answer(swarm, tmp_path):
 
     async def go():
         async with SwarmClient.connect(swarm.names[0]) as client:
+            await until_progress_arrives(client)
             run = await ran(client, 'm', 'ten_steps', goal, on_progress=told.append)
             assert run.completed and run.mission.result == list(range(STEPS)), run
             assert run.raise_for_status() is run
