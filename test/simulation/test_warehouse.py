@@ -35,13 +35,13 @@ class Warehouse(MissionSwarm):
     Robots with places and hands.
 
     :ivar on_board: (robot, order) of each item under way.
-    :ivar taken: net number of items taken from each shelf.
+    :ivar picked: net number of items taken from each shelf.
     """
 
     def __init__(self, seed: int) -> None:
         self.on_board: set[tuple[str, str]] = set()
         self.delivered: Counter[str] = Counter()
-        self.taken: Counter[str] = Counter()
+        self.picked: Counter[str] = Counter()
         self.places: dict[str, Any] = {}
         self._robot = ''
         super().__init__(
@@ -55,6 +55,10 @@ class Warehouse(MissionSwarm):
         )
         self._tell()
         self.elect()
+
+    @property
+    def up(self) -> list[str]:
+        return [robot for robot in self.robots if self.world.up(robot)]
 
     def join(self, robot: str) -> None:
         """Have one robot more join, which no file names."""
@@ -73,11 +77,16 @@ class Warehouse(MissionSwarm):
                 self.change_members(asked, membership.voters, (*membership.learners, robot), 2.0)
         self.world.at(self.world.now_ns + 3 * SECOND, lambda: self._let_in(robot))
 
+    def order(self, order: dict[str, Any], random: Random, asked: int = 0) -> None:
+        """Ask until the order is taken, as the example does: a crash may swallow a request."""
+        if not self.taken(asked):
+            key = self.begin(random.choice(self.up), order['id'], 'deliver', order)
+            self.world.at(self.world.now_ns + 3 * SECOND, lambda: self.order(order, random, key))
+
     def _tell(self) -> None:
-        for robot in self.robots:
-            if self.world.up(robot):
-                x, y = self.places.get(robot, (0.0, 0.0))
-                self.world.put(robot, WorkerUpdate(Worker(robot, x, y)))
+        for robot in self.up:
+            x, y = self.places.get(robot, (0.0, 0.0))
+            self.world.put(robot, WorkerUpdate(Worker(robot, x, y)))
         self.world.at(self.world.now_ns + SECOND, self._tell)
 
     def _end(self, robot: str, boot: int, key: ActivityKey, cancelled: bool = False) -> None:
@@ -92,7 +101,7 @@ class Warehouse(MissionSwarm):
         order = given['id']
         if name == 'pick' and (robot, order) not in self.on_board and not self.delivered[order]:
             self.on_board.add((robot, order))
-            self.taken[given['item']] += 1
+            self.picked[given['item']] += 1
         elif name == 'hand_over' and (robot, order) in self.on_board:
             self.on_board.remove((robot, order))
             self.delivered[order] += 1
@@ -101,7 +110,7 @@ class Warehouse(MissionSwarm):
                 return 'handed over'
             if (robot, order) in self.on_board:
                 self.on_board.remove((robot, order))
-                self.taken[given['item']] -= 1
+                self.picked[given['item']] -= 1
         return 'on its shelf'
 
 
@@ -117,11 +126,10 @@ def test_every_order_is_delivered_once_or_put_back(
         items[name] = list(SHELVES)[number % 3]
         shelf, place = SHELVES[items[name]]
         order = {'id': name, 'item': items[name], 'shelf_at': place, 'dock_at': (9.0, number % 7)}
-        up = [robot for robot in swarm.robots if swarm.world.up(robot)]
-        swarm.begin(random.choice(up), name, 'deliver', order)
+        swarm.order(order, random)
         swarm.run(random.uniform(0.0, 0.5))
         if number % 10 == 3:
-            swarm.cancel(random.choice(up), name)
+            swarm.cancel(random.choice(swarm.up), name)
         if number == 20:
             swarm.join('r6')
         if number % 5 == 4:
@@ -134,9 +142,7 @@ def test_every_order_is_delivered_once_or_put_back(
         swarm.world.crash(robot)
     for robot in swarm.robots:
         swarm.world.start(robot)
-    swarm.run_until(lambda: swarm.row('order_049') is not None)
-    ends = {name: swarm.finish(name, 600) for name in items if swarm.row(name) is not None}
-    assert len(ends) >= ORDERS - 5, f'seed {seed}: {len(ends)} were begun'
+    ends = {name: swarm.finish(name, 600) for name in items}
     swarm.run(1)
     assert not swarm.status('r6').status.guest, f'seed {seed}'
     for name, status in ends.items():
@@ -144,4 +150,4 @@ def test_every_order_is_delivered_once_or_put_back(
         assert swarm.delivered[name] == wanted, f'seed {seed}: {name} {status.name}'
     assert not swarm.on_board, f'seed {seed}: {swarm.on_board}'
     sold = Counter(items[name] for name, count in swarm.delivered.items() if count)
-    assert swarm.taken == sold, f'seed {seed}: {swarm.taken} taken, {sold} sold'
+    assert swarm.picked == sold, f'seed {seed}: {swarm.picked} taken, {sold} sold'
