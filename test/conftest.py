@@ -51,6 +51,13 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
     return scheduling(config, log)
 
 
+@pytest.fixture(scope='module', autouse=True)
+def collected_garbage() -> Iterator[None]:
+    """What the finalizers of one file of tests print does not reach the output of the next."""
+    yield
+    gc.collect()
+
+
 @pytest.fixture
 def domain_id() -> Iterator[int]:
     """A ROS domain id that only this test has."""

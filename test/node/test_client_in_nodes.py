@@ -11,6 +11,7 @@ import rclpy
 from rclpy.context import Context
 from rclpy.executors import Executor, MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
+from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
 
@@ -64,7 +65,7 @@ class Home:
             self.executor.spin_once(timeout_sec=0.05)
 
     def end(self) -> None:
-        self.executor.shutdown()
+        shut_down(self.executor)
         destroy_last_node(self.node)
         self.node.context.try_shutdown()
 

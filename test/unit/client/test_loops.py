@@ -15,6 +15,7 @@ pytest.importorskip('rclpy', reason='the executors are those of rclpy')
 from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
 from rclpy.task import Future
+from swarm_testing.executors import shut_down
 
 from swarm_consensus.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
 from swarm_consensus.client.open_calls import Calls
@@ -47,7 +48,7 @@ class Home:
 def home(request: pytest.FixtureRequest, ros_environment: dict[str, str]) -> Iterator[Home]:
     home = Home(request.param)
     yield home
-    home.executor.shutdown()
+    shut_down(home.executor)
     destroy_last_node(home.node)
     home.context.try_shutdown()
 

@@ -15,6 +15,7 @@ pytest.importorskip('rclpy', reason='these are executors of rclpy')
 
 import rclpy
 from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
+from swarm_testing.executors import shut_down
 
 from swarm_consensus.client import RobotNotFoundError, SwarmClient, polling_future
 from swarm_consensus.client.polling_future import REST_MAX_S, PollingFuture
@@ -61,7 +62,7 @@ class Home:
         return PollingFuture(self.node)
 
     def end(self) -> None:
-        self.executor.shutdown()
+        shut_down(self.executor)
         destroy_last_node(self.node)
         self.context.try_shutdown()
 
