@@ -94,6 +94,11 @@ class PollingFuture(Future, Generic[T]):
         result: T = super().result()
         return result
 
+    def cancel(self) -> None:
+        """Give it up; where it has failed already, rclpy does not complain that nobody asked."""
+        super().cancel()
+        self.exception()
+
     def __await__(self) -> Generator[Any, None, T]:
         """Wait until it is done; returns its result."""
         if not (self.done() or self.cancelled()):

@@ -12,7 +12,7 @@ pytest.importorskip('rclpy', reason='the client is made of ROS entities')
 
 from rclpy.node import Node
 
-from swarm_consensus.client import ClientClosedError, SharedEvent, SwarmClient
+from swarm_consensus.client import ClientClosedError, RobotNotFoundError, SharedEvent, SwarmClient
 from swarm_consensus.client.asyncio_bridge import Bridge
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.nodes.executor import make_context, make_executor
@@ -41,6 +41,18 @@ def test_calls_of_a_node_that_nobody_awaits_end_in_silence(
     executor.shutdown()
     destroy_last_node(node)
     context.try_shutdown()
+    gc.collect()
+    assert 'never retrieved' not in capfd.readouterr().err
+
+
+def test_a_call_that_is_cancelled_after_it_has_failed_ends_in_silence(
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    """A watch that is closed cancels what it has asked a robot that is not there."""
+    call: PollingFuture[None] = PollingFuture()
+    call.set_exception(RobotNotFoundError('nobody is there'))
+    call.cancel()
+    del call
     gc.collect()
     assert 'never retrieved' not in capfd.readouterr().err
 
