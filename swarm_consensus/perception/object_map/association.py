@@ -74,20 +74,17 @@ class _Sums:
         self.tracks = tracks
         self.spread = tracks.covariances + settings.robot_error**2 * np.eye(3)
         self.likely = softened(settings, tracks.beliefs)
-        self._information = np.linalg.inv(self.spread)
-        self._pull = (self._information @ tracks.positions[:, :, None])[..., 0]
-        self._logs = np.log(self.likely)
-        self._whole = np.zeros((count, 3, 3))
-        self._pulls = np.zeros((count, 3))
-        self._log_sums = np.zeros((count, tracks.beliefs.shape[1]))
+        information = _inverse(self.spread)[0]
+        pull = np.einsum('nij,nj->ni', information, tracks.positions)
+        # A row for each track: its information, the pull of its place, the logs of its labels.
+        self._parts = np.concatenate((information.reshape(-1, 9), pull, np.log(self.likely)), 1)
+        self._sums = np.zeros((count, self._parts.shape[1]))
         self.members = np.zeros(count, np.int64)
 
     def add(self, tracks: Integers, objects: Integers, sign: int = 1) -> None:
         """Put tracks to objects; with sign -1: take them away."""
-        np.add.at(self._whole, objects, sign * self._information[tracks])
-        np.add.at(self._pulls, objects, sign * self._pull[tracks])
-        np.add.at(self._log_sums, objects, sign * self._logs[tracks])
-        np.add.at(self.members, objects, sign)
+        self._sums += sign * totals(self._parts[tracks], objects, len(self._sums))
+        self.members += sign * np.bincount(objects, minlength=len(self.members))
 
     def fused(self, objects: Integers, without: Integers | None = None) -> Fused:
         """
@@ -95,15 +92,14 @@ class _Sums:
 
         :param without: a track of each object that is left out; then it has another one.
         """
-        whole, pulls = self._whole[objects], self._pulls[objects]
-        logs = self._log_sums[objects]
+        sums = self._sums[objects]
         if without is not None:
-            whole, pulls = whole - self._information[without], pulls - self._pull[without]
-            logs = logs - self._logs[without]
-        covariances = np.asarray(np.linalg.inv(whole), np.float64)
+            sums -= self._parts[without]
+        covariances = _inverse(sums[:, :9].reshape(-1, 3, 3))[0]
+        logs = sums[:, 12:]
         beliefs = np.exp(logs - logs.max(axis=1, keepdims=True))
         return Fused(
-            (covariances @ pulls[:, :, None])[..., 0],
+            np.einsum('nij,nj->ni', covariances, sums[:, 9:12]),
             covariances,
             np.asarray(beliefs / beliefs.sum(axis=1, keepdims=True)),
         )
@@ -115,13 +111,41 @@ class _Sums:
         :param belong: the tracks belong to these objects, which are to be judged without them.
         """
         found = self.fused(objects, tracks if belong else None)
-        spread = self.spread[tracks] + found.covariances
+        inverse, determinant = _inverse(self.spread[tracks] + found.covariances)
         apart = self.tracks.positions[tracks] - found.positions
-        distance = (apart * np.linalg.solve(spread, apart[..., None])[..., 0]).sum(axis=1)
-        density = -0.5 * (distance + np.log(np.linalg.det(spread)) + 3.0 * LOG_2PI)
+        distance = np.einsum('ni,nij,nj->n', apart, inverse, apart)
+        density = -0.5 * (distance + np.log(determinant) + 3.0 * LOG_2PI)
         same = (self.likely[tracks] * found.beliefs).sum(axis=1) * self.likely.shape[1]
         worth = density + np.log(same) - math.log(self._settings.density)
         return np.where(distance <= GATE, worth, -math.inf)
+
+
+def _inverse(matrices: Floats) -> tuple[Floats, Floats]:
+    """
+    Return inverses and determinants of positive definite matrices, [count, 3, 3].
+
+    numpy's own inverse takes four times as long for hundreds of them. It is by L D L^T: the
+    adjugate loses all digits where a place is known to centimetres across and to kilometres along.
+    """
+    a, b, c, _, d, e, _, _, f = matrices.reshape(-1, 9).T
+    u, v = b / a, c / a
+    second, mixed = d - u * b, e - u * c
+    w = mixed / second
+    third = f - v * c - w * mixed
+    t = u * w - v
+    zz = 1.0 / third
+    xz, yz = t * zz, -w * zz
+    along = u / second
+    xx, xy, yy = 1.0 / a + u * along + t * xz, t * yz - along, 1.0 / second - w * yz
+    return np.array((xx, xy, xz, xy, yy, yz, xz, yz, zz)).T.reshape(-1, 3, 3), a * second * third
+
+
+def totals(rows: Floats, groups: Integers, count: int) -> Floats:
+    """Return the sum of the rows of each group: [count, columns]. Faster than `np.add.at`."""
+    width = rows.shape[1]
+    cells = (groups[:, None] * width + np.arange(width)).ravel()
+    sums = np.bincount(cells, rows.ravel(), count * width)
+    return np.asarray(sums, np.float64).reshape(count, width)
 
 
 def fused(
@@ -195,9 +219,7 @@ def _claimed(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers
     fits = sums.worths(shared, groups[shared], belong=True) > 0.0
     disputed[groups[shared[~fits]]] = True
     # Around each object a ball that holds its tracks, and how far these reach beyond it.
-    centres = np.zeros((objects, 3))
-    np.add.at(centres, groups, tracks.positions)
-    centres /= members[:, None]
+    centres = totals(tracks.positions, groups, objects) / members[:, None]
     radius, reach = np.zeros(objects), np.zeros(objects)
     np.maximum.at(radius, groups, np.linalg.norm(tracks.positions - centres[groups], axis=1))
     np.maximum.at(reach, groups, _reach(settings, tracks))

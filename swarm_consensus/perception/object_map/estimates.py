@@ -7,8 +7,9 @@ in that of their numbers, all of them predicted to the newest stamp.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 import math
 
 import numpy as np
@@ -114,55 +115,102 @@ _ARRAYS = (
 )
 
 
-def _of_robot(robot: str, rows: Sequence[tuple[Page, TrackReport]]) -> Estimates:
-    """Return tracks of one robot, each with the page that it stands on, in the order given."""
-    count = len(rows)
-    labels = tuple(sorted({name for page, _ in rows for name in page.labels}))
+@dataclass(frozen=True, slots=True)
+class _Reported:
+    """
+    Tracks of one robot in the whole numbers of its pages; all robots' are converted at once.
+
+    :param table: a row for each track, as `_reported` makes it.
+    :param shares: probability of each of the labels, and 0 at the end.
+    """
+
+    table: Integers
+    labels: tuple[str, ...]
+    shares: Floats
+    ids: tuple[tuple[int, ...], ...]
+
+
+def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...]) -> _Reported:
+    """Return tracks, each with the page that it stands on, in the order given."""
     columns = {name: column for column, name in enumerate(labels)}
-    beliefs = np.zeros((count, len(labels) + 1))
+    shares = np.zeros((len(rows), len(labels) + 1))
     for row, (page, track) in enumerate(rows):
         for place, share in track.labels:
-            beliefs[row, columns[page.labels[place]]] = math.exp(-ODDS_STEP * share)
-    beliefs[:, -1] = np.maximum(1.0 - beliefs.sum(axis=1), 0.0)
-    beliefs /= np.maximum(beliefs.sum(axis=1, keepdims=True), 1e-9)
-    # One array for all is made much faster than one for each.
-    whole = [(track.number, page.stamp_us, track.seen_ms) for page, track in rows]
-    numbers, stamps, seen = np.array(whole, np.int64).reshape(count, 3).T
-    told = [
+            shares[row, columns[page.labels[place]]] = math.exp(-ODDS_STEP * share)
+    table = [
         (
+            track.number,
+            page.stamp_us,
+            track.seen_ms,
+            track.existence,
             *track.position,
             *track.deviations,
             *track.skews,
             *(track.size or (0, 0, 0)),
             *(track.velocity or (0, 0, 0, 0)),
-            track.existence,
         )
-        for _, track in rows
+        for page, track in rows
     ]
-    table = np.array(told, np.float64).reshape(count, 17)
-    positions, steps, skews, sizes, velocities, existence = np.split(
-        table, (3, 6, 9, 12, 16), axis=1
-    )
+    ids = tuple([track.ids for _, track in rows])
+    return _Reported(np.array(table, np.int64).reshape(len(rows), 20), labels, shares, ids)
+
+
+def _settled(pages: Mapping[int, Page]) -> _Reported:
+    """Return the tracks of one robot as they stand on their own pages."""
+    own = [page for number, page in pages.items() if number and page.tracks]
+    rows = [(page, track) for page in own for track in page.tracks]
+    rows.sort(key=lambda row: row[1].number)
+    return _reported(rows, tuple(sorted({name for page in own for name in page.labels})))
+
+
+def _renewed(known: _Reported, first: Page) -> _Reported:
+    """Return the tracks of one robot with the newer states that its first page has of some."""
+    numbers, stamps = known.table[:, :2].T.tolist()
+    places = {number: row for row, number in enumerate(numbers)}
+    rows = [
+        (first, track)
+        for track in first.tracks
+        if track.number in places and stamps[places[track.number]] <= first.stamp_us
+    ]
+    if not rows:
+        return known
+    newer = _reported(rows, tuple(sorted({*known.labels, *first.labels})))
+    which = [places[track.number] for _, track in rows]
+    table, shares = known.table.copy(), _widened(known.labels, known.shares, newer.labels).copy()
+    table[which], shares[which] = newer.table, newer.shares
+    ids = list(known.ids)
+    for row, taken_for in zip(which, newer.ids, strict=True):
+        ids[row] = taken_for
+    return _Reported(table, newer.labels, shares, tuple(ids))
+
+
+def _estimates(robots: tuple[str, ...], parts: Sequence[_Reported]) -> Estimates:
+    """Return what robots have reported, a part for each."""
+    labels, beliefs = _common_labels([(part.labels, part.shares) for part in parts])
+    beliefs[:, -1] = np.maximum(1.0 - beliefs.sum(axis=1), 0.0)
+    beliefs /= np.maximum(beliefs.sum(axis=1, keepdims=True), 1e-9)
+    table = np.concatenate([part.table for part in parts])
+    numbers, stamps, seen, existence = table[:, :4].T
     return Estimates(
-        (robot,),
-        np.zeros(count, np.int64),
+        robots,
+        np.repeat(np.arange(len(parts)), [len(part.ids) for part in parts]),
         numbers,
         stamps,
         stamps - 1000 * seen,
         seen > LOST_MS,
-        positions * LENGTH_M,
-        _covariances(steps, skews * LENGTH_M),
-        sizes * SIZE_M,
-        velocities[:, :3] * LENGTH_M,
-        velocities[:, 3] * LENGTH_M,
-        existence[:, 0] * ODDS_STEP,
+        table[:, 4:7] * LENGTH_M,
+        _covariances(table[:, 7:10], table[:, 10:13] * LENGTH_M),
+        table[:, 13:16] * SIZE_M,
+        table[:, 16:19] * LENGTH_M,
+        table[:, 19] * LENGTH_M,
+        existence * ODDS_STEP,
         labels,
         beliefs,
-        tuple([track.ids for _, track in rows]),
+        tuple(chain.from_iterable(part.ids for part in parts)),
     )
 
 
-def _covariances(steps: Floats, skews: Floats) -> Floats:
+def _covariances(steps: Integers, skews: Floats) -> Floats:
     factor = np.zeros((len(steps), 3, 3))
     diagonal = LENGTH_M * np.exp(DEVIATION_STEP * steps)
     factor[:, (0, 1, 2), (0, 1, 2)] = diagonal
@@ -170,35 +218,9 @@ def _covariances(steps: Floats, skews: Floats) -> Floats:
     return np.asarray(factor @ factor.swapaxes(1, 2))
 
 
-def _renewed(known: Estimates, first: Page) -> Estimates:
-    """Return the tracks of one robot with the newer states that its first page has of some."""
-    places = {number: row for row, number in enumerate(known.numbers.tolist())}
-    rows = [
-        (first, track)
-        for track in first.tracks
-        if track.number in places
-        and known.stamps_us[places[track.number]] <= first.stamp_us
-    ]
-    if not rows:
-        return known
-    newer = _of_robot(known.robots[0], rows)
-    which = [places[track.number] for _, track in rows]
-    labels, beliefs = _common_labels([known, newer])
-    arrays = {name: getattr(known, name).copy() for name in _ARRAYS if name != 'beliefs'}
-    for name, array in arrays.items():
-        array[which] = getattr(newer, name)
-    beliefs[which] = beliefs[len(known) :]
-    ids = list(known.ids)
-    for row, taken_for in zip(which, newer.ids, strict=True):
-        ids[row] = taken_for
-    return replace(
-        known, labels=labels, beliefs=beliefs[: len(known)], ids=tuple(ids), **arrays
-    )
-
-
 def joined(parts: list[Estimates]) -> Estimates:
     """Return the tracks of several robots, given in the order of their names."""
-    labels, beliefs = _common_labels(parts)
+    labels, beliefs = _common_labels([(part.labels, part.beliefs) for part in parts])
     arrays = {
         name: np.concatenate([getattr(part, name) for part in parts])
         for name in _ARRAYS
@@ -214,19 +236,22 @@ def joined(parts: list[Estimates]) -> Estimates:
     )
 
 
-def _common_labels(parts: list[Estimates]) -> tuple[tuple[str, ...], Floats]:
+def _common_labels(
+    parts: Sequence[tuple[tuple[str, ...], Floats]],
+) -> tuple[tuple[str, ...], Floats]:
     """Return all labels that some tracks name, and what each track says of these."""
-    if all(part.labels == parts[0].labels for part in parts):
-        return parts[0].labels, np.concatenate([part.beliefs for part in parts])
-    labels = tuple(sorted({name for part in parts for name in part.labels}))
+    labels = tuple(sorted({name for own, _ in parts for name in own}))
+    return labels, np.concatenate([_widened(own, beliefs, labels) for own, beliefs in parts])
+
+
+def _widened(own: tuple[str, ...], beliefs: Floats, labels: tuple[str, ...]) -> Floats:
+    """Return beliefs with a column for each of more labels, and that for all others."""
+    if own == labels:
+        return beliefs
     columns = {name: column for column, name in enumerate(labels)}
-    beliefs = np.zeros((sum(len(part) for part in parts), len(labels) + 1))
-    row = 0
-    for part in parts:
-        own = [columns[name] for name in part.labels]
-        beliefs[row : row + len(part), [*own, len(labels)]] = part.beliefs
-        row += len(part)
-    return labels, beliefs
+    wide = np.zeros((len(beliefs), len(labels) + 1))
+    wide[:, [*(columns[name] for name in own), len(labels)]] = beliefs
+    return wide
 
 
 class TeamTracks:
@@ -241,8 +266,8 @@ class TeamTracks:
         # Boot, and number of the frame that its tracks are in.
         self._boots: dict[str, tuple[int, int]] = {}
         # By robot: its tracks as on their own pages, and with what the first page has newer.
-        self._settled: dict[str, Estimates] = {}
-        self._parts: dict[str, Estimates] = {}
+        self._settled: dict[str, _Reported] = {}
+        self._parts: dict[str, _Reported] = {}
         self.version = 0
 
     def put(self, robot: str, boot: int, number: int, page: Page) -> bool:
@@ -315,17 +340,11 @@ class TeamTracks:
         for name, pages in self._pages.items():
             if name not in self._parts:
                 if name not in self._settled:
-                    rows = [
-                        (page, track)
-                        for number, page in pages.items()
-                        if number
-                        for track in page.tracks
-                    ]
-                    rows.sort(key=lambda row: row[1].number)
-                    self._settled[name] = _of_robot(name, rows)
+                    self._settled[name] = _settled(pages)
                 known = self._settled[name]
                 self._parts[name] = _renewed(known, pages[0]) if 0 in pages else known
         if not self._parts:
             return None
         newest = max(page.stamp_us for pages in self._pages.values() for page in pages.values())
-        return joined([self._parts[name] for name in self.robots]).predicted(newest)
+        robots = self.robots
+        return _estimates(robots, [self._parts[name] for name in robots]).predicted(newest)

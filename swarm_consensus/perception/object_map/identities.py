@@ -11,8 +11,10 @@ same.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 
 import numpy as np
 
@@ -49,14 +51,19 @@ def identities(
     :param claims: ids that the robot of each track takes it for.
     :param lost: whether that robot has not seen it for a while.
     """
-    main = _winners(groups, [claim[:1] for claim in claims], lost)
+    # One vote of a robot that sees it is more than those of all that do not.
+    weights = np.where(lost, 1, len(groups) + 1).tolist()
+    # Most robots say the same of an object.
+    alike = Counter(zip(groups.tolist(), claims, weights, strict=True))
+    ballots = [(group, claim, times * weight) for (group, claim, weight), times in alike.items()]
+    main = _winners(ballots, slice(1))
     won: list[list[tuple[bool, int]]] = [[] for _ in range(count)]
     for claimed, (group, votes) in main.items():
         won[group].append((votes <= len(groups), claimed))
     ids = [min(each)[1] if each else 0 for each in won]
     taken = set(ids)
     aliases = [{claimed for _, claimed in each} for each in won]
-    for claimed, (group, _) in _winners(groups, [claim[1:] for claim in claims], lost).items():
+    for claimed, (group, _) in _winners(ballots, slice(1, None)).items():
         if claimed not in main:
             aliases[group].add(claimed)
     return [
@@ -66,24 +73,21 @@ def identities(
 
 
 def _winners(
-    groups: Integers, claims: Sequence[tuple[int, ...]], lost: Flags
+    ballots: Sequence[tuple[int, tuple[int, ...], int]], which: slice
 ) -> dict[int, tuple[int, int]]:
     """
     Return the object with most votes for each id, and these; of equals, that of the first track.
 
-    One vote of a robot that sees it is more than those of all that do not.
+    :param ballots: object, the ids that are claimed for it, and with how many votes.
+    :param which: of these ids count.
     """
     votes: dict[int, dict[int, int]] = {}
-    for group, claim, weight in zip(
-        groups.tolist(), claims, np.where(lost, 1, len(groups) + 1).tolist(), strict=True
-    ):
-        for claimed in claim:
+    for group, claim, weight in ballots:
+        for claimed in claim[which]:
             objects = votes.setdefault(claimed, {})
             objects[group] = objects.get(group, 0) + weight
     # `max` takes the first of equals.
-    return {
-        claimed: max(each.items(), key=lambda one: one[1]) for claimed, each in votes.items()
-    }
+    return {claimed: max(each.items(), key=itemgetter(1)) for claimed, each in votes.items()}
 
 
 @dataclass(frozen=True, slots=True)

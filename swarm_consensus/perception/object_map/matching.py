@@ -7,11 +7,11 @@ All of it depends on what robots have told, and on nothing else.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
-from swarm_consensus.perception.object_map.association import AssociationSettings, fused
+from swarm_consensus.perception.object_map.association import AssociationSettings, fused, totals
 from swarm_consensus.perception.object_map.estimates import (
     US,
     Estimates,
@@ -72,12 +72,14 @@ class Association:
     :param everyone: all tracks, those as well that do not count.
     :param count: which of them do.
     :param groups: object of each of those.
+    :param voters: robots whose tracks are in each object.
     """
 
     everyone: Estimates
     count: Flags
     groups: Integers
     identities: list[Identity]
+    voters: list[tuple[str, ...]]
     doubts: list[Doubt]
 
     def holds(self, tracks: Estimates) -> bool:
@@ -143,19 +145,19 @@ def match(
         for each, denials in denied.items()
     }
     existence, deniers = _existence(tracks, groups, found, believed, stays_s)
-    voters: list[list[int]] = [[] for _ in range(count)]
-    for group, owner in zip(groups.tolist(), tracks.owners.tolist(), strict=True):
-        voters[group].append(owner)
-    wrong = inventors(tracks.robots, voters, deniers, existence)
-    alone = np.array([len(each) == 1 and each[0] in wrong for each in voters], np.bool_)
+    voters = lately.voters
+    wrong = inventors(voters, deniers, existence)
     ids = np.array([each.id for each in found], np.int64)
-    which = np.flatnonzero((existence >= 0.5) & (ids > 0) & ~alone)
+    there = (existence >= 0.5) & (ids > 0)
+    if wrong:
+        there &= [len(each) > 1 or each[0] not in wrong for each in voters]
+    which = np.flatnonzero(there)
     which = which[np.argsort(ids[which], kind='stable')]
     velocities = _mean(tracks.velocities, groups, np.ones(len(groups)), count)
     sizes = _mean(tracks.sizes, groups, np.asarray(tracks.sizes.any(axis=1), np.float64), count)
     objects = Objects(
         stamp_us,
-        tuple(found[place] for place in which.tolist()),
+        tuple([found[place] for place in which.tolist()]),
         together.positions[which],
         together.covariances[which],
         sizes[which],
@@ -163,7 +165,7 @@ def match(
         existence[which],
         tracks.labels,
         together.beliefs[which],
-        tuple(tuple(tracks.robots[each] for each in voters[place]) for place in which.tolist()),
+        tuple([voters[place] for place in which.tolist()]),
     )
     spread = np.sqrt(np.trace(together.covariances, axis1=1, axis2=2) / 3.0)
     return Matched(
@@ -186,10 +188,13 @@ def _associated(settings: AssociationSettings, tracks: Estimates) -> Association
         # A robot that does not count supersedes nothing.
         rest = _associated(settings, tracks.take(believed))
         believed[np.flatnonzero(believed)] = rest.count
-        return Association(tracks, believed, rest.groups, rest.identities, doubts + rest.doubts)
+        return replace(rest, everyone=tracks, count=believed, doubts=doubts + rest.doubts)
     count = int(groups.max(initial=-1)) + 1
     found = identities(groups, left.ids, count, left.lost)
-    return Association(tracks, current & believed, groups, found, doubts)
+    voters: list[tuple[str, ...]] = [()] * count
+    for group, owner in zip(groups.tolist(), left.owners.tolist(), strict=True):
+        voters[group] += (tracks.robots[owner],)
+    return Association(tracks, current & believed, groups, found, voters, doubts)
 
 
 def _superseded(tracks: Estimates) -> Flags:
@@ -227,7 +232,7 @@ def _existence(
     against = np.zeros(len(found))
     looked = np.zeros(len(found), np.int64)
     deniers = np.zeros(len(found), np.int64)
-    for place, identity in enumerate(found):
+    for place, identity in enumerate(found) if denied else ():
         seen_by = set(tracks.owners[groups == place].tolist()) if identity.id in denied else ()
         for name, at_us, denial in denied.get(identity.id, ()):
             if name not in tracks.robots or tracks.robots.index(name) not in seen_by:
@@ -236,14 +241,12 @@ def _existence(
                 looked[place] = max(looked[place], at_us)
     ago = np.maximum(looked[groups] - tracks.seen_us, 0) / US
     left = np.exp(-ago / stays_s) / (1.0 + np.exp(-tracks.log_odds))
-    odds = np.zeros(len(found))
-    np.add.at(odds, groups, np.log(left / (1.0 - left)))
+    odds = np.bincount(groups, np.log(left / (1.0 - left)), len(found))
     odds = np.clip(odds - against, -LOG_ODDS_MAX, LOG_ODDS_MAX)
     return np.asarray(1.0 / (1.0 + np.exp(-odds))), deniers
 
 
 def _mean(rows: Floats, groups: Integers, weights: Floats, count: int) -> Floats:
     """Return the mean of rows for each group; 0 where none of them has a weight."""
-    total = np.zeros((count, rows.shape[1]))
-    np.add.at(total, groups, weights[:, None] * rows)
+    total = totals(weights[:, None] * rows, groups, count)
     return total / np.maximum(np.bincount(groups, weights, count), 1.0)[:, None]

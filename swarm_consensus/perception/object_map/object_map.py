@@ -272,7 +272,7 @@ class ObjectMap:
         self._forget_silent()
         mates = self._mates.among(tracks, self._ways_here())
         keep = (tracks.existence >= self._settings.existence_min) & ~mates
-        shown = _some(tracks, keep)
+        shown = tracks if keep.all() else _some(tracks, keep)
         numbers = shown.numbers.tolist()
         self._ids = {number: self._ids.get(number, ()) for number in numbers}
         self._movers.update(shown.numbers[shown.moving > 0.5].tolist())

@@ -11,8 +11,7 @@ Numbers are small integers, so that a track takes some 30 bytes on the wire.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import Annotated
+from typing import Annotated, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -33,7 +32,8 @@ ID_MAX = 2**31 - 1
 # 1 mm; a place farther than 2,000 km from the origin is no place in a map.
 LENGTH_M = 1e-3
 SIZE_M = 1e-2
-_FAR = Bounds(minimum=-(2**31), maximum=2**31 - 1)
+LENGTH_MAX = 2**31 - 1
+_FAR = Bounds(minimum=-LENGTH_MAX - 1, maximum=LENGTH_MAX)
 # Angles are in steps of 1e-6 rad: with more, a place 50 m away would be centimetres off.
 ANGLE_RAD = 1e-6
 # Standard deviations are 1 mm times a power: steps of 6 %, up to 1.6 km.
@@ -154,51 +154,44 @@ def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[T
     factor = np.asarray(np.linalg.cholesky(tracks.covariances[:, :3, :3]), np.float64)
     diagonal = np.diagonal(factor, axis1=1, axis2=2)
     steps = np.log(np.maximum(diagonal / LENGTH_M, 1.0)) / DEVIATION_STEP
-    deviations = np.minimum(np.rint(steps), DEVIATION_MAX).astype(int).tolist()
-    skews = _whole(factor[:, (1, 2, 2), (0, 0, 1)])
-    positions = _whole(tracks.states[:, :3])
     spread = np.sqrt(np.trace(tracks.covariances[:, 3:, 3:], axis1=1, axis2=2) / 3.0)
-    velocities = _whole(np.concatenate((tracks.states[:, 3:], spread[:, None]), axis=1))
-    sizes = np.rint(tracks.sizes / SIZE_M).astype(int).tolist()
-    existence = np.clip(tracks.existence, 0.5, 1.0 - 1e-9)
-    odds = np.rint(np.log(existence / (1.0 - existence)) / ODDS_STEP)
-    odds_whole = np.clip(odds, 0, ODDS_MAX).astype(int).tolist()
+    existence = tracks.existence.clip(0.5, 1.0 - 1e-9)
     best = np.argsort(-tracks.log_beliefs, axis=1, kind='stable')[:, :LABELS_PER_TRACK]
-    shares = np.take_along_axis(tracks.log_beliefs, best, axis=1)
-    shares_whole = np.clip(np.rint(-shares / ODDS_STEP), 0, SHARE_MAX).astype(int).tolist()
+    shares = tracks.log_beliefs[np.arange(len(best))[:, None], best] / -ODDS_STEP
+    # One table is rounded much faster than an array for each field.
+    table = np.column_stack(
+        (
+            tracks.states / LENGTH_M,
+            spread / LENGTH_M,
+            factor[:, (1, 2, 2), (0, 0, 1)] / LENGTH_M,
+            np.minimum(steps, DEVIATION_MAX),
+            tracks.sizes / SIZE_M,
+            np.minimum(np.log(existence / (1.0 - existence)) / ODDS_STEP, ODDS_MAX),
+            shares.clip(0, SHARE_MAX),
+        )
+    )
+    whole = np.rint(table).clip(-LENGTH_MAX, LENGTH_MAX).astype(int)
+    rows: list[Any] = list(map(tuple, whole.tolist()))
     seen = np.maximum((stamp_ns - tracks.last_seen_ns) // 1_000_000, 0).tolist()
     moving = (tracks.moving > 0.5).tolist()
     return [
         TrackReport(
             number,
-            seen[row],
-            _axes(positions[row]),
-            _axes(deviations[row]),
-            _axes(skews[row]),
-            tuple(sizes[row]) if any(sizes[row]) else (),
-            velocities[row] if moving[row] else (),
-            odds_whole[row],
+            seen_ms,
+            row[0:3],
+            row[10:13],
+            row[7:10],
+            row[13:16] if row[13:16] != (0, 0, 0) else (),
+            row[3:7] if moves else (),
+            row[16],
             # What is said of unlikely labels is in what is left over.
-            tuple(
-                (label, share)
-                for label, share in zip(best[row].tolist(), shares_whole[row], strict=True)
-                if share < SHARE_MAX
-            ),
-            ids[row],
+            tuple([each for each in zip(labels, row[17:], strict=True) if each[1] < SHARE_MAX]),
+            taken_for,
         )
-        for row, number in enumerate(tracks.numbers.tolist())
+        for number, seen_ms, row, moves, labels, taken_for in zip(
+            tracks.numbers.tolist(), seen, rows, moving, best.tolist(), ids, strict=True
+        )
     ]
-
-
-def _whole(lengths: Floats) -> list[tuple[int, ...]]:
-    limit = 2**31 - 1
-    whole = np.clip(np.rint(lengths / LENGTH_M), -limit, limit).astype(int)
-    return [tuple(row) for row in whole.tolist()]
-
-
-def _axes(numbers: Sequence[int]) -> tuple[int, int, int]:
-    first, second, third = numbers
-    return first, second, third
 
 
 def page(stamp_ns: int, labels: tuple[str, ...], tracks: list[TrackReport]) -> Page:

@@ -7,6 +7,7 @@ pages all robots come to the same judgement.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass
 import math
@@ -152,23 +153,20 @@ def _displacement(
 
 
 def inventors(
-    robots: Sequence[str], voters: Sequence[Sequence[int]], denied: Integers, existence: Floats
-) -> dict[int, Doubt]:
+    voters: Sequence[tuple[str, ...]], denied: Integers, existence: Floats
+) -> dict[str, Doubt]:
     """
-    Return robots much of which others have looked for in vain.
+    Return robots much of which others have looked for in vain, in the order of their names.
 
-    :param voters: places in `robots` of those that see each object.
+    :param voters: the robots that see each object.
     :param denied: how many robots have looked for each object in vain.
     :param existence: probability that there is such a thing.
     """
-    told = [0] * len(robots)
-    invented = [0] * len(robots)
-    for place, owners in enumerate(voters):
-        for owner in owners:
-            told[owner] += 1
-            invented[owner] += len(owners) == 1 and denied[place] >= 2 and existence[place] < 0.5
-    return {
-        owner: Doubt(robots[owner], f'{count} of its {told[owner]} objects are not there')
-        for owner, count in enumerate(invented)
-        if count >= max(INVENTED_MIN, math.ceil(INVENTED_SHARE * told[owner]))
-    }
+    missing = np.flatnonzero((denied >= 2) & (existence < 0.5)).tolist()
+    invented = Counter(voters[place][0] for place in missing if len(voters[place]) == 1)
+    found = {}
+    for robot, count in sorted(invented.items()):
+        told = sum(robot in each for each in voters)
+        if count >= max(INVENTED_MIN, math.ceil(INVENTED_SHARE * told)):
+            found[robot] = Doubt(robot, f'{count} of its {told} objects are not there')
+    return found

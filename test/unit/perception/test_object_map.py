@@ -12,7 +12,7 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.object_map.alignment import Alignment
-from swarm_consensus.perception.object_map.association import AssociationSettings, associate
+from swarm_consensus.perception.object_map.association import AssociationSettings, associate, fused
 from swarm_consensus.perception.object_map.estimates import IN_MAP, TeamTracks
 from swarm_consensus.perception.object_map.frames import frame_name, placement
 from swarm_consensus.perception.object_map.matching import Objects
@@ -90,6 +90,27 @@ def test_several_robots_are_nearer_to_the_truth_than_one() -> None:
         return float(np.sqrt((apart**2).mean()))
 
     assert error(Team(6)) < 0.6 * error(Team(1))
+
+
+@pytest.mark.parametrize('along_m', [0.1, 10.0, 1_600.0])
+def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: float) -> None:
+    """Two such lines meet in one point, however long they are."""
+    lines = np.array([(3.0, 1.0, 2.0), (-1.0, 2.0, 0.5)])
+    lines /= np.linalg.norm(lines, axis=1, keepdims=True)
+    covariances = along_m**2 * lines[:, :, None] * lines[:, None] + 1e-6 * np.eye(3)
+    positions = CUP[1] + 0.5 * along_m * lines
+    tracks = TeamTracks()
+    report = TrackReport(1, 0, (0, 0, 0), (0, 0, 0), (0, 0, 0), (), (), 8, (), ())
+    for robot in ('a', 'b'):
+        tracks.put(robot, 1, 1, Page(0, (), (report,)))
+    told = replace(tracks.estimates(), positions=positions, covariances=covariances)
+    settings = AssociationSettings()
+    found = fused(settings, told, np.zeros(2, np.int64), 1)
+    weights = np.linalg.inv(covariances + settings.robot_error**2 * np.eye(3))
+    covariance = np.linalg.inv(weights.sum(axis=0))
+    np.testing.assert_allclose(found.covariances[0], covariance, atol=1e-8)
+    place = covariance @ np.einsum('nij,nj->i', weights, positions)
+    np.testing.assert_allclose(found.positions[0], place, atol=1e-3)
 
 
 def test_after_a_split_one_id_remains_and_the_other_is_its_alias() -> None:
