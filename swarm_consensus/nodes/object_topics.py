@@ -72,6 +72,10 @@ DECIDED_S, DECIDED_TIMEOUT_NS = 1.0, 1_000_000_000
 # How often the memories of the robot hear what it has seen.
 REMEMBER_S = 1.0
 NOTHING_YET = object()
+NO_MAP = (
+    'the tracks of this robot are not shared: /tf has no `map` above `odom`. Start a localization, '
+    'or set `map_from_objects: true`; in `swarm sim` set `simulation: {map_frame: map}`'
+)
 
 
 class ObjectTopics(TrackTopics):
@@ -202,6 +206,7 @@ class ObjectTopics(TrackTopics):
         """Tell the others of what was just seen."""
         # What is in a frame of this robot alone says nothing to the others.
         if is_named(known.frame, 'odom'):
+            self._problems.add(PerceptionError('no_map', NO_MAP))
             return
         self._known = known
         if not self._has_begun():

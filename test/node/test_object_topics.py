@@ -127,6 +127,29 @@ def test_what_one_robot_sees_is_in_the_map_of_all(
         assert [each.id for each in newest_of(maps)] == [before['jug']] != ['object_1']
 
 
+def test_a_robot_without_a_map_says_why_the_others_hear_nothing(processes: ProcessGroup) -> None:
+    swarm = RobotProcesses(processes, 1, {'objects': True})
+    swarm.start_all()
+    with NodeProbe('/robot_1') as probe:
+        tf = probe.publisher(TFMessage, '/tf')
+        detections = probe.publisher(Detection3DArray, 'detections_3d', qos_profile_sensor_data)
+
+        def is_said() -> bool:
+            stamp = probe.node.get_clock().now().to_msg()
+            tf.publish(transform('odom', 'base_link', stamp, (0.0, 0.0, 0.0)))
+            message = Detection3DArray()
+            message.header.frame_id, message.header.stamp = 'base_link', stamp
+            found = ObjectHypothesisWithPose()
+            found.hypothesis.class_id, found.hypothesis.score = 'cup', 0.9
+            found.pose.pose.position.x = PLACES['cup']
+            message.detections.append(Detection3D(results=[found]))
+            detections.publish(message)
+            probe.turn(0.1)
+            return '/tf has no `map` above `odom`' in processes.report()
+
+        probe.wait_for(is_said)
+
+
 # Around the origin, in m; no two of them look alike from elsewhere.
 THINGS = {
     (2.0, 0.3): 'cup', (1.1, 2.2): 'jug', (-0.8, 1.9): 'cup', (-2.4, 0.2): 'box',
