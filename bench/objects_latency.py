@@ -4,6 +4,7 @@ From the detections of a picture at one robot to the new object in the map of al
 The camera takes ten pictures a second. Now and then one thing more is in them, until there are
 fifty. A robot believes in a thing after some pictures (`tracks_existence_min`), so there are two
 times: from the picture that convinces it, and from the first one. Neither has that of the model.
+In a second run the robots believe the first picture.
 """
 
 from __future__ import annotations
@@ -31,7 +32,23 @@ GOALS_MS = {50: 60.0, 99: 150.0}
 
 def rows() -> list[dict[str, Any]]:
     """Measure and return the rows."""
-    with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true'}) as swarm:
+    first, confirming = _times({})
+    believed, _ = _times({'tracks_existence_min': '0.5'})
+    name = f'to the object on all {ROBOTS} robots'
+    return [
+        row(f'{picture} {name}, p{share}', percentile(times, share), 'ms', goal=goal)
+        for picture, times in (
+            ('confirming picture', confirming),
+            ('first picture', first),
+            ('first picture, believed at once,', believed),
+        )
+        for share, goal in GOALS_MS.items()
+    ]
+
+
+def _times(parameters: dict[str, str]) -> tuple[list[float], list[float]]:
+    """Return for each object the ms from the first picture, and from the confirming one."""
+    with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true', **parameters}) as swarm:
         camera = Camera(swarm.names)
         try:
             # The first one waits for the robots to start.
@@ -39,14 +56,7 @@ def rows() -> list[dict[str, Any]]:
         finally:
             camera.close()
     first, confirming = (1e3 * np.array(times)).T.tolist()
-    name = f'picture to the object on all {ROBOTS} robots'
-    return [
-        *(
-            row(f'confirming {name}, p{share}', percentile(confirming, share), 'ms', goal=goal)
-            for share, goal in GOALS_MS.items()
-        ),
-        row(f'first {name}, p50', percentile(first, 50), 'ms'),
-    ]
+    return first, confirming
 
 
 def _stamp_and_count(data: bytes) -> tuple[float, int]:

@@ -1,0 +1,92 @@
+"""Three robots with pictures and depth from sim_node, over real DDS: all have one map."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import AsyncExitStack
+import math
+from pathlib import Path
+import sys
+import time
+
+import pytest
+from swarm_testing.patience import WAIT_S
+from swarm_testing.processes import ProcessGroup
+
+from swarm_consensus.client import MapObject, SwarmClient
+from swarm_consensus.simulation.embedded.arena import draw
+from swarm_consensus.simulation.embedded.physics import missing
+
+pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
+
+ROBOTS = ('robot_1', 'robot_2', 'robot_3')
+# Two of them stand before the crate; the barrel is in another room.
+SEED, STARTS = 22, [(3.0, 1.0, 1.4), (6.5, 6.5, -1.6), (2.0, 1.5, 0.9)]
+VOTERS = {'crate': ('robot_1', 'robot_3'), 'barrel': ('robot_2',)}
+FILE = f"""\
+swarm: depot
+robots: 3
+storage: {{folder: state}}
+network: {{transport: udp}}
+consensus: {{election_ticks: 60, objects: true}}
+inference:
+  - task: detection
+    model: package://swarm_consensus/models/object_detector.onnx
+    topic: camera/image_raw
+    places: depth
+    score_min: 0.6
+simulation:
+  seed: {SEED}
+  starts: {[number for start in STARTS for number in start]}
+  objects: 2
+  map_frame: map
+  camera_rate: 2
+  image_width: 160
+  image_height: 120
+  radio_range: 100
+"""
+NEAR_M = 0.15
+# A robot tells a change of a place from 3 cm on, and that may be under way.
+SAME_M = 0.05
+
+
+def is_one_map(maps: list[dict[str, MapObject]]) -> bool:
+    """Return whether all have each thing once, at its place, from its robots, with one id."""
+    things = draw(SEED, ROBOTS, 2, STARTS).things
+    first = maps[0]
+    return all(
+        each.keys() == first.keys()
+        and sorted((x.label, x.voters) for x in each.values()) == sorted(VOTERS.items())
+        and all(
+            found.label == first[name].label
+            and math.dist(found.position, first[name].position) < SAME_M
+            and any(
+                thing.label == found.label
+                and math.dist(found.position[:2], (thing.x_m, thing.y_m)) < NEAR_M
+                for thing in things
+            )
+            for name, found in each.items()
+        )
+        for each in maps
+    )
+
+
+async def until_one_map() -> None:
+    async with AsyncExitStack() as stack:
+        clients = [await stack.enter_async_context(SwarmClient.connect(each)) for each in ROBOTS]
+        deadline = time.monotonic() + WAIT_S
+        while True:
+            maps = [{x.id: x for x in (await each.objects()).objects} for each in clients]
+            if is_one_map(maps):
+                return
+            assert time.monotonic() < deadline, maps
+            await asyncio.sleep(0.5)
+
+
+def test_what_three_robots_see_is_one_map_on_all(processes: ProcessGroup, tmp_path: Path) -> None:
+    (tmp_path / 'depot.yaml').write_text(FILE)
+    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'sim']
+    process = processes.start([*command, str(tmp_path / 'depot.yaml'), '--ros'], 'swarm sim')
+    process.wait_for_output('ready after')
+    asyncio.run(until_one_map())
+    assert process.interrupt() == 0
