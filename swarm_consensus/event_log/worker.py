@@ -11,7 +11,6 @@ from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 import math
 from pathlib import Path
-import threading
 import time
 from typing import Any
 
@@ -28,7 +27,7 @@ from swarm_consensus.protocols.event_log.records import (
     refusal_reason,
 )
 from swarm_consensus.protocols.values import value
-from swarm_consensus.storage.turns import Turns
+from swarm_consensus.storage.turns import Turns, emptied, started
 
 # What nobody waits for is written with the rest, or after so long.
 PATIENCE_S = 1.0
@@ -125,6 +124,7 @@ class StreamWorker:
     :param settings: of each stream, by its name.
     :param profile: those of MCAP, by the names of the streams that have one.
     :param warn: told what people should know.
+    :param failed: told of an error that ends the thread.
     :param copying: makes what has other robots hold the streams; None: none does.
     :param send: hands over what this robot has to say to others about copies.
     """
@@ -136,6 +136,7 @@ class StreamWorker:
         settings: Mapping[str, StreamSettings],
         profile: Mapping[str, str],
         warn: Callable[[str], object],
+        failed: Callable[[Exception], object],
         copying: MakeCopies | None = None,
         send: Callable[[tuple[Letter, ...]], object] = lambda letters: None,
     ) -> None:
@@ -155,8 +156,7 @@ class StreamWorker:
         self._turns = Turns(time.monotonic() + RETAIN_S)
         self._appends: deque[_Append] = deque()
         self._questions: deque[_Question] = deque()
-        self._thread = threading.Thread(target=self._run, name='event log', daemon=True)
-        self._thread.start()
+        self._thread = started('event log', self._run, failed)
 
     # -- for any thread ---------------------------------------------------------------------------
 
@@ -270,10 +270,8 @@ class StreamWorker:
             self._copies = self._copying(self._book, self._complain, time.monotonic_ns())
         while not closing:
             with self._turns.next(retain_s) as closing:
-                appends, self._appends = self._early + self._appends, deque()
-                self._early = deque()
-                questions, self._questions = self._questions, deque()
-                news, self._news = self._news, deque()
+                appends = emptied(self._early) + emptied(self._appends)
+                questions, news = emptied(self._questions), emptied(self._news)
             # Ahead of the records: who asks for new ones gets all that came after the question.
             now_s = time.monotonic()
             waiting += [each for each in questions if not self._answered(each, now_s, False)]
@@ -288,7 +286,7 @@ class StreamWorker:
             self._turns.not_after(min([retain_s, copies_due_s, *due_s]))
         self._book.close(self._complain)
 
-    def _copy(self, news: deque[Callable[[Copies, int], object]], closing: bool) -> float:
+    def _copy(self, news: list[Callable[[Copies, int], object]], closing: bool) -> float:
         """Do what there is to do for copies; returns when there is more."""
         copies = self._copies
         if copies is None:
@@ -317,7 +315,7 @@ class StreamWorker:
         due_s = copies.due_ns * 1e-9
         return min([due_s, *[each.append.until_s for each in self._copied]])
 
-    def _write(self, appends: deque[_Append]) -> None:
+    def _write(self, appends: list[_Append]) -> None:
         """Write what waits, for each stream together."""
         batches: dict[str, list[tuple[_Append, Append]]] = {}
         sizes: dict[str, int] = {}

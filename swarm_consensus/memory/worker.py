@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Mapping
 from pathlib import Path
-import threading
 import time
 from typing import TYPE_CHECKING, TypeVar
 
@@ -24,7 +23,7 @@ from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.protocols.recall import Memory
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.folder import unused
-from swarm_consensus.storage.turns import Turns
+from swarm_consensus.storage.turns import Turns, emptied, started
 
 if TYPE_CHECKING:
     from swarm_consensus.memory.embedding import Embedder
@@ -68,6 +67,7 @@ class MemoryWorker:
     :param folder: of the robot.
     :param warn: told what people should know.
     :param publish: told of each sketch that is to be replaced, before a new memory is `done`.
+    :param failed: told of an error that ends the thread.
     """
 
     def __init__(
@@ -76,6 +76,7 @@ class MemoryWorker:
         settings: MemorySettings,
         warn: Callable[[str], object],
         publish: Callable[[SketchChange], object],
+        failed: Callable[[Exception], object],
     ) -> None:
         self._path = folder / FILE
         self._settings = settings
@@ -87,8 +88,7 @@ class MemoryWorker:
         self._turns = Turns(time.monotonic())
         self._added: deque[tuple[Memory, Callable[[int | str], object] | None]] = deque()
         self._jobs: deque[Callable[[MemoryStore | None], None]] = deque()
-        self._thread = threading.Thread(target=self._run, name='memories', daemon=True)
-        self._thread.start()
+        self._thread = started('memories', self._run, failed)
 
     # -- for any thread ---------------------------------------------------------------------------
 
@@ -146,8 +146,7 @@ class MemoryWorker:
         closing = False
         while not closing:
             with self._turns.next(time.monotonic() + SKETCH_S) as closing:
-                added, self._added = self._added, deque()
-                jobs, self._jobs = self._jobs, deque()
+                added, jobs = emptied(self._added), emptied(self._jobs)
             # First what is new: whoever remembers something and then asks finds it.
             if added:
                 self._write(added)
@@ -193,7 +192,7 @@ class MemoryWorker:
             self._warn(f'memories are found by their words alone: {error}')
             return None
 
-    def _write(self, added: deque[tuple[Memory, Callable[[int | str], object] | None]]) -> None:
+    def _write(self, added: list[tuple[Memory, Callable[[int | str], object] | None]]) -> None:
         results: list[int | str]
         try:
             if self._store is None:

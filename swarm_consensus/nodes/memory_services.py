@@ -55,6 +55,7 @@ class MemoryServices(NodePart):
         super().__init__(context)
         values = context.values
         config = context.config
+        self._failed = context.failed
         can_crop = values['objects'] and values['tracks_camera_info']
         if values['memory_camera'] and (not can_crop or values['map_from_objects']):
             raise StartError(
@@ -80,7 +81,9 @@ class MemoryServices(NodePart):
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Open the memories, now that the folder is this robot's alone."""
         warn = self._node.get_logger().warning
-        self._worker = MemoryWorker(folder, self._settings, warn, self._publish_sketch)
+        self._worker = MemoryWorker(
+            folder, self._settings, warn, self._publish_sketch, self._failed
+        )
         return {}
 
     def _publish_sketch(self, change: SketchChange) -> None:

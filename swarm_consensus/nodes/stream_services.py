@@ -59,6 +59,7 @@ class StreamServices(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._config = context.config
+        self._failed = context.failed
         self._settings = stream_settings(map(str, context.values['streams']), context.values)
         self._folder: Path | None = None
         self._store: StreamStore | None = None
@@ -209,6 +210,7 @@ class StreamServices(NodePart):
                     settings=self._settings,
                     topics=self._topics,
                     warn=self._node.get_logger().warning,
+                    failed=self._failed,
                     send=self._put,
                 )
                 for name, topic in self._played.items():

@@ -66,6 +66,7 @@ class StreamStore:
     :param incarnation: number of this boot.
     :param settings: of each stream, as parameters.
     :param topics: names of streams by the topics that they capture.
+    :param failed: told of an error that ends the thread of the streams.
     :param send: hands the runtime what it is to tell other robots.
     """
 
@@ -78,6 +79,7 @@ class StreamStore:
         settings: Mapping[str, Mapping[str, Value]],
         topics: Mapping[str, Sequence[str]],
         warn: Callable[[str], object],
+        failed: Callable[[Exception], object],
         send: Callable[[StreamLetters], object],
     ) -> None:
         self._topics = topics
@@ -97,6 +99,7 @@ class StreamStore:
             {name: _settings(each) for name, each in settings.items()},
             {name: 'ros2' for name, topic in self._captured.items() if topic},
             warn,
+            failed,
             self._copying(config, incarnation) if config.copies else None,
             lambda letters: send(StreamLetters(letters)),
         )

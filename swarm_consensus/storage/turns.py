@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 import threading
 import time
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar('T')
 
 
 class Turns:
@@ -48,7 +50,7 @@ class Turns:
     @contextmanager
     def next(self, due_s: float) -> Iterator[bool]:
         """
-        Wait for the next turn; nobody puts anything into a queue while the block empties them.
+        Wait for the next turn; nobody puts anything into a queue while the block has it `emptied`.
 
         :param due_s: when the one behind it is.
         :returns: whether it is the last one.
@@ -58,3 +60,30 @@ class Turns:
                 self._changed.wait(left)
             self._due_s = due_s
             yield self.closing
+
+
+def emptied(queue: deque[T]) -> list[T]:
+    """
+    Return all that a queue held.
+
+    The queue stays the same one: another thread may be on its way into `put` with it.
+    """
+    items = list(queue)
+    queue.clear()
+    return items
+
+
+def started(
+    name: str, work: Callable[[], object], failed: Callable[[Exception], object]
+) -> threading.Thread:
+    """Return a thread that runs; `failed` is told what ends it, as nobody is answered any more."""
+
+    def run() -> None:
+        try:
+            work()
+        except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
+            failed(error)
+
+    thread = threading.Thread(target=run, name=name, daemon=True)
+    thread.start()
+    return thread

@@ -22,6 +22,7 @@ from swarm_consensus.protocols.event_log.records import (
     Page,
     StreamSettings,
 )
+from swarm_consensus.storage.turns import Turns
 
 NOTES = Channel('/notes')
 SETTINGS = {'notes': StreamSettings(record_bytes_max=100), 'other': StreamSettings()}
@@ -33,7 +34,9 @@ class Streams:
     def __init__(self, folder: Path) -> None:
         self.warnings: list[str] = []
         self._told: Queue[Any] = Queue()
-        self.worker = StreamWorker(folder, 'robot_1', SETTINGS, {}, self.warnings.append)
+        self.worker = StreamWorker(
+            folder, 'robot_1', SETTINGS, {}, self.warnings.append, self._told.put
+        )
 
     def ask(self, method: str, *arguments: Any) -> Any:
         getattr(self.worker, method)(*arguments, self._told.put)
@@ -53,6 +56,25 @@ def streams(tmp_path: Path) -> Iterator[Streams]:
 
 def notes(*texts: str, producer: str = '', number: int = 0) -> Append:
     return Append(tuple(NewRecord(x.encode(), NOTES) for x in texts), producer, number)
+
+
+def test_what_is_handed_over_just_as_the_thread_takes_its_turn_is_not_lost(
+    streams: Streams, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    put = Turns.put
+
+    def put_after_a_turn(*arguments: Any) -> None:
+        monkeypatch.undo()
+        streams.ask('reports')
+        put(*arguments)
+
+    monkeypatch.setattr(Turns, 'put', put_after_a_turn)
+    streams.worker.keep('notes', lambda: notes('a'))
+    assert streams.ask('append', 'notes', notes('b')) == Appended(1)
+
+
+def test_an_error_that_ends_the_thread_is_handed_on(streams: Streams) -> None:
+    assert isinstance(streams.ask('read', 'notes', lambda _: 1 // 0, 1), ZeroDivisionError)
 
 
 def test_appends_are_answered_when_they_can_be_read(streams: Streams) -> None:

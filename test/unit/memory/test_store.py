@@ -16,6 +16,7 @@ from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.memory.worker import FILE, MemorySettings, MemoryWorker
 from swarm_consensus.protocols.recall import Memory, Query, Relation
+from swarm_consensus.storage.turns import Turns
 
 SECOND = 10**9
 NOTES = (
@@ -163,6 +164,10 @@ class Asked:
         return self._value
 
 
+def raise_it(error: Exception) -> None:
+    raise error
+
+
 def ask(worker: MemoryWorker, text: str) -> Any:
     found = Asked()
     worker.read(lambda store: texts(store, Query(text)), found)
@@ -176,7 +181,7 @@ def test_a_worker_finds_what_it_was_just_told_and_writes_the_rest_at_its_end(
     tmp_path: Path,
 ) -> None:
     warnings: list[str] = []
-    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None)
+    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
     worker.add(NOTES[0])
     assert ask(worker, 'red') == ['red box']
     written = Asked()
@@ -184,16 +189,31 @@ def test_a_worker_finds_what_it_was_just_told_and_writes_the_rest_at_its_end(
     assert written.wait() == 2
     worker.add(NOTES[2])
     worker.close()
-    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None)
+    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
     assert len(ask(worker, 'gate')) == 1
     worker.close()
     assert warnings == []
 
 
+def test_what_is_added_just_as_the_thread_takes_its_turn_is_not_lost(tmp_path, monkeypatch):
+    worker = MemoryWorker(tmp_path, SETTINGS, lambda _: None, lambda _: None, raise_it)
+    put = Turns.put
+
+    def put_after_a_turn(*arguments: object) -> None:
+        monkeypatch.undo()
+        assert ask(worker, 'red') == []
+        put(*arguments)
+
+    monkeypatch.setattr(Turns, 'put', put_after_a_turn)
+    worker.add(NOTES[0])
+    assert ask(worker, 'red') == ['red box']
+    worker.close()
+
+
 def test_a_damaged_file_is_set_aside_and_a_new_one_begins(tmp_path: Path) -> None:
     (tmp_path / FILE).write_bytes(b'no database, but long enough to be one' * 100)
     warnings: list[str] = []
-    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None)
+    worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
     written = Asked()
     worker.add(NOTES[0], written)
     assert written.wait() == 1
@@ -206,7 +226,7 @@ def test_a_damaged_file_is_set_aside_and_a_new_one_begins(tmp_path: Path) -> Non
 def test_a_missing_model_is_told_and_words_serve(tmp_path: Path) -> None:
     warnings: list[str] = []
     settings = MemorySettings(str(tmp_path / 'nowhere'), {}, 100)
-    worker = MemoryWorker(tmp_path, settings, warnings.append, lambda _: None)
+    worker = MemoryWorker(tmp_path, settings, warnings.append, lambda _: None, raise_it)
     written = Asked()
     worker.add(NOTES[0], written)
     written.wait()
@@ -217,7 +237,7 @@ def test_a_missing_model_is_told_and_words_serve(tmp_path: Path) -> None:
 
 def test_where_nothing_can_be_written_whoever_waits_is_told_why(tmp_path: Path) -> None:
     (tmp_path / FILE).mkdir()
-    worker = MemoryWorker(tmp_path, SETTINGS, lambda _: None, lambda _: None)
+    worker = MemoryWorker(tmp_path, SETTINGS, lambda _: None, lambda _: None, raise_it)
     written = Asked()
     worker.add(NOTES[0], written)
     assert 'nothing is remembered' in written.wait()
