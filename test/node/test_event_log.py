@@ -213,6 +213,10 @@ def test_records_on_two_robots_outlive_the_one_that_wrote_them(swarm, probe, cap
             assert missing.status is Status.REFUSED and "no copy of 'orders'" in missing.reason
         # A consumer falls back to the robot that is asked, also where that is one of several.
         async with SwarmClient.connect(['robot_1', 'robot_2']) as client:
+            # DDS may still name the robot that was killed.
+            async with asyncio.timeout(WAIT_S):
+                while (await client.status()).robot != 'robot_2':
+                    await asyncio.sleep(0.1)
             page = await client.log.of('').read('@robot_1/shared', timeout=WAIT_S)
             assert len(page.records) == 20
 

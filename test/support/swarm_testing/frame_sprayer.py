@@ -23,6 +23,7 @@ from typing import Any
 from rclpy.duration import Duration
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.serialization import serialize_message
+from rclpy.utilities import get_rmw_implementation_identifier
 
 from swarm_consensus.msg import Belief, Frame
 from swarm_testing.node_probe import NodeProbe
@@ -89,8 +90,13 @@ def _in_its_name(random: Random, frame: Frame) -> Frame:
     return _noise(random, frame)
 
 
+def _head() -> bytes:
+    """Return what noise begins with: Cyclone drops a packet that has no header of CDR in it."""
+    return b'\x00\x01\x00\x00' if 'cyclone' in get_rmw_implementation_identifier() else b''
+
+
 def _raw_noise(random: Random, _frame: Frame) -> bytes:
-    return random.randbytes(random.randrange(1, 300))
+    return _head() + random.randbytes(random.randrange(1, 300))
 
 
 def _raw_truncated(random: Random, frame: Frame) -> bytes:
@@ -134,7 +140,7 @@ def bad_beliefs(now: Any) -> list[tuple[str, Belief | bytes]]:
     old.header.stamp.sec = 1
     return [
         ('unreadable', b'\x00\x01\x00\x00' + b'\xff' * 50),
-        ('unreadable', b'\x00'),
+        ('unreadable', _head() + b'\x00'),
         ('no_policy', belief(subject='nobody knows this')),
         ('no_policy', belief(subject='')),
         ('wrong_labels', belief(labels=['a', 'b', 'c'])),
