@@ -100,6 +100,10 @@ class Bridge:
         def failed(error: Exception) -> None:
             _in_loop(loop, _refuse, waiter, error)
 
+        def give_up(_: Any) -> None:
+            for call in begun:
+                call.cancel()
+
         if service in self._known:
             begin(thread.client)
         else:
@@ -107,7 +111,7 @@ class Bridge:
         try:
             answer = await waiter
         except asyncio.CancelledError:
-            thread.run(lambda _: [call.cancel() for call in begun], lambda _: None)
+            thread.run(give_up, lambda _: None)
             raise
         if service is not None:
             self._known.add(service)

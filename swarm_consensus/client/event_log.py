@@ -118,6 +118,7 @@ class EventLog(ClientMethods):
             if not self._connection.robots.several:
                 return self
             robot = self._connection.namespace
+        robot = robot.strip('/')
         log = self._others.get(robot)
         if log is None:
             connection = RobotConnection(

@@ -27,9 +27,14 @@ class RobotClient(
     ModelMethods,
     Features,
 ):
-    """What `SwarmClient` is, and what works for `AsyncioSwarmClient` in its thread."""
+    """
+    What `SwarmClient` is, and what works for `AsyncioSwarmClient` in its thread.
+
+    :ivar namespace: of the robot; of several, of the one that is asked now.
+    """
 
     node: Node
+    namespace: str
 
     def __init__(
         self,
@@ -47,11 +52,11 @@ class RobotClient(
         connection.clients(Propose, 'propose')
         connection.clients(Read, 'read')
         self.node = node
+        self.namespace = connection.namespace
+        connection.robots.on_move(self._moved)
 
-    @property
-    def namespace(self) -> str:
-        """Return the namespace of the robot; of several, of the one that is asked now."""
-        return self._connection.namespace
+    def _moved(self) -> None:
+        self.namespace = self._connection.namespace
 
     def wait_until_found(self, timeout: float | None = None) -> PollingFuture[Self]:
         """

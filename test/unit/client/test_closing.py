@@ -120,6 +120,7 @@ def test_a_watch_may_end_as_it_is_told_that_another_robot_takes_over(
     watch = client.shared.on_change('', missed)
     robots = client._connection.robots
     robots.move(1)
+    assert client.namespace == '/robot_2'
     robots.move(0)
     assert told == [True]
     assert not [each for each in node.subscriptions if each.topic_name.endswith('shared_events')]
