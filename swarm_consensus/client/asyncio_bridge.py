@@ -248,6 +248,7 @@ class _ClientThread:
         self._executor.add_node(self._node)
         self._lock = threading.Lock()
         self._stopping = False
+        self._waiting: deque[Callable[[], None]] = deque()
         # A daemon, so that a program that forgets to close can still end.
         self._thread = threading.Thread(target=self._spin, name=node_name, daemon=True)
         self._thread.start()
@@ -259,7 +260,7 @@ class _ClientThread:
     def run(
         self, work: Callable[[Any], object], failed: Callable[[Exception], object]
     ) -> None:
-        """Have something done in the thread; `failed` is told what it raised."""
+        """Have something done in the thread, in order; `failed` is told what it raised."""
 
         def attempt() -> None:
             try:
@@ -269,7 +270,9 @@ class _ClientThread:
 
         with self._lock:
             if not self._stopping:
-                self._executor.create_task(attempt)
+                # A task takes the oldest work: the executor of Jazzy runs its newest task first.
+                self._waiting.append(attempt)
+                self._executor.create_task(lambda: self._waiting.popleft()())
 
     def close(self) -> None:
         """End the thread and destroy everything; what is under way fails."""

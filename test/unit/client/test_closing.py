@@ -12,7 +12,13 @@ pytest.importorskip('rclpy', reason='the client is made of ROS entities')
 
 from rclpy.node import Node
 
-from swarm_consensus.client import ClientClosedError, RobotNotFoundError, SharedEvent, SwarmClient
+from swarm_consensus.client import (
+    ClientClosedError,
+    RobotNotFoundError,
+    SharedEvent,
+    SwarmClient,
+    asyncio_bridge,
+)
 from swarm_consensus.client.asyncio_bridge import Bridge
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.nodes.executor import make_context, make_executor
@@ -103,6 +109,22 @@ def test_what_was_answered_before_is_asked_in_the_event_loop_itself(
             await bridge.ask(ask, 'a')
 
     asyncio.run(main())
+
+
+def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
+    ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Also in an executor that runs its newest task first, as that of Jazzy does."""
+    thread = asyncio_bridge._ClientThread('order', [], SwarmClient)
+    tasks, order = [], []
+    monkeypatch.setattr(thread._executor, 'create_task', tasks.append)
+    for number in range(3):
+        thread.run(lambda _, number=number: order.append(number), order.append)
+    monkeypatch.undo()
+    for task in reversed(tasks):
+        task()
+    thread.close()
+    assert order == [0, 1, 2]
 
 
 def test_a_watch_may_end_as_it_is_told_that_another_robot_takes_over(
