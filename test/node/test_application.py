@@ -83,6 +83,7 @@ def test_tasks_are_served_by_a_program(swarm: SwarmProcesses) -> None:
         assert failed.reason == 'RuntimeError: out of order'
         assert (await client.tasks.add('long', 1, 2)).done
         await stands(client, 'long', TaskStatus.STARTED)
+        await until(lambda: 'long' in seen)
         serving.cancel()
         with pytest.raises(asyncio.CancelledError):
             await serving
@@ -117,6 +118,7 @@ def test_a_task_brings_its_data_to_the_program_of_the_robot(swarm: SwarmProcesse
 
 def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
     """Its handler awaits what rclpy has, and is cancelled as one of asyncio."""
+    begun: list[str] = []
     ends: list[str] = []
     context = make_context()
     executor = SingleThreadedExecutor(context=context)
@@ -124,6 +126,7 @@ def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
     client = SwarmClient(node)
 
     async def work(task: AssignedTask) -> None:
+        begun.append(task.task)
         try:
             await client.put(f'done/{task.task}', 'yes', timeout=WAIT_S)
             if task.task == 'endless':
@@ -154,6 +157,8 @@ def test_tasks_are_served_by_a_node(swarm: SwarmProcesses) -> None:
         assert until('short', TaskStatus.DONE).robots == ('robot_2',)
         turn(client.tasks.add('endless', 0, 0, timeout=WAIT_S).done)
         until('endless', TaskStatus.STARTED)
+        # A task is started before its handler is, which never runs if the task ends first.
+        turn(lambda: 'endless' in begun)
         turn(client.tasks.cancel('endless', 'enough', timeout=WAIT_S).done)
         assert until('endless', TaskStatus.CANCELLED).reason == 'enough'
         assert ends == ['endless']
