@@ -22,10 +22,11 @@ All functions work on many things at once. Arrays: [2 models, things, 9 or 9 x 9
 from __future__ import annotations
 
 from dataclasses import dataclass
-import math
 
 import numpy as np
 from numpy.typing import NDArray
+
+from swarm_consensus.perception.gaussians import distance_and_density, inverse
 
 Floats = NDArray[np.float64]
 Indices = NDArray[np.intp]
@@ -163,17 +164,7 @@ def likelihoods(
     """
     share = 1.0 - motion.lasting * (1.0 - expected.fresh[things])
     spread = expected.spread[:, things] + share[:, None, None] * covariances
-    apart = positions - expected.positions[:, things]
-    # By the adjugate: numpy's own inverse takes ten times as long for matrices this small.
-    (xx, xy, xz), (_, yy, yz), (_, _, zz) = np.moveaxis(spread, (-2, -1), (0, 1))
-    x, y, z = np.moveaxis(apart, -1, 0)
-    first, second, third = yy * zz - yz * yz, xz * yz - xy * zz, xy * yz - xz * yy
-    determinant = xx * first + xy * second + xz * third
-    distance = first * x * x + (xx * zz - xz * xz) * y * y + (xx * yy - xy * xy) * z * z
-    distance += 2.0 * (second * x * y + third * x * z + (xy * xz - xx * yz) * y * z)
-    distance /= determinant
-    volume = np.log(determinant) + 3.0 * math.log(2.0 * math.pi)
-    return distance, -0.5 * (distance + volume)
+    return distance_and_density(positions - expected.positions[:, things], spread)
 
 
 def corrected(
@@ -197,7 +188,7 @@ def corrected(
     across = _observed(motion, bodies.covariances, late).swapaxes(-1, -2)
     rest = 1.0 - motion.lasting * np.where(late > 0.0, 1.0 - fresh, 1.0)
     spread = _observed(motion, across, late) + rest[:, None, None] * covariances
-    gain = across @ np.linalg.inv(spread)
+    gain = across @ inverse(spread)
     apart = positions - expected.positions[:, things]
     bodies.means += (gain @ apart[..., None])[..., 0]
     bodies.covariances -= gain @ across.swapaxes(-1, -2)

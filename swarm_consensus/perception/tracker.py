@@ -23,6 +23,7 @@ from numpy.typing import NDArray
 from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.detections import Detections, FieldOfView, Floats, usable
 from swarm_consensus.perception.errors import PerceptionError, Problems
+from swarm_consensus.perception.gaussians import GATE
 from swarm_consensus.perception.labels import LabelEvidence
 from swarm_consensus.perception.motion import (
     MOVING,
@@ -41,8 +42,6 @@ from swarm_consensus.perception.motion import (
 )
 
 SECOND = 1_000_000_000
-# Squared distance in which a detection of a thing falls 999 times in 1,000 (chi-square, 3 axes).
-GATE = 16.27
 # A thing that is as good as sure can still vanish, and one that is nearly given up come back.
 LOG_ODDS_MAX = 7.0
 # Where a thing may be: as many points as have its mean and covariance.

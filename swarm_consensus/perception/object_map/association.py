@@ -21,12 +21,10 @@ import math
 import numpy as np
 
 from swarm_consensus.perception.assignment import assign
+from swarm_consensus.perception.gaussians import GATE, distance_and_density, inverse
 from swarm_consensus.perception.object_map.estimates import Estimates, Flags, Floats, Integers
 
-# Squared distance in which two places of one object fall 999 times in 1,000 (chi-square, 3 axes).
-GATE = 16.27
 ROUNDS_MAX = 8
-LOG_2PI = math.log(2.0 * math.pi)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +72,7 @@ class _Sums:
         self.tracks = tracks
         self.spread = tracks.covariances + settings.robot_error**2 * np.eye(3)
         self.likely = softened(settings, tracks.beliefs)
-        information = _inverse(self.spread)[0]
+        information = inverse(self.spread)
         pull = np.einsum('nij,nj->ni', information, tracks.positions)
         # A row for each track: its information, the pull of its place, the logs of its labels.
         self._parts = np.concatenate((information.reshape(-1, 9), pull, np.log(self.likely)), 1)
@@ -95,7 +93,7 @@ class _Sums:
         sums = self._sums[objects]
         if without is not None:
             sums -= self._parts[without]
-        covariances = _inverse(sums[:, :9].reshape(-1, 3, 3))[0]
+        covariances = inverse(sums[:, :9].reshape(-1, 3, 3))
         logs = sums[:, 12:]
         beliefs = np.exp(logs - logs.max(axis=1, keepdims=True))
         return Fused(
@@ -111,33 +109,12 @@ class _Sums:
         :param belong: the tracks belong to these objects, which are to be judged without them.
         """
         found = self.fused(objects, tracks if belong else None)
-        inverse, determinant = _inverse(self.spread[tracks] + found.covariances)
-        apart = self.tracks.positions[tracks] - found.positions
-        distance = np.einsum('ni,nij,nj->n', apart, inverse, apart)
-        density = -0.5 * (distance + np.log(determinant) + 3.0 * LOG_2PI)
+        distance, density = distance_and_density(
+            self.tracks.positions[tracks] - found.positions, self.spread[tracks] + found.covariances
+        )
         same = (self.likely[tracks] * found.beliefs).sum(axis=1) * self.likely.shape[1]
         worth = density + np.log(same) - math.log(self._settings.density)
         return np.where(distance <= GATE, worth, -math.inf)
-
-
-def _inverse(matrices: Floats) -> tuple[Floats, Floats]:
-    """
-    Return inverses and determinants of positive definite matrices, [count, 3, 3].
-
-    numpy's own inverse takes four times as long for hundreds of them. It is by L D L^T: the
-    adjugate loses all digits where a place is known to centimetres across and to kilometres along.
-    """
-    a, b, c, _, d, e, _, _, f = matrices.reshape(-1, 9).T
-    u, v = b / a, c / a
-    second, mixed = d - u * b, e - u * c
-    w = mixed / second
-    third = f - v * c - w * mixed
-    t = u * w - v
-    zz = 1.0 / third
-    xz, yz = t * zz, -w * zz
-    along = u / second
-    xx, xy, yy = 1.0 / a + u * along + t * xz, t * yz - along, 1.0 / second - w * yz
-    return np.array((xx, xy, xz, xy, yy, yz, xz, yz, zz)).T.reshape(-1, 3, 3), a * second * third
 
 
 def totals(rows: Floats, groups: Integers, count: int) -> Floats:
@@ -288,10 +265,10 @@ def _clear(sums: _Sums, groups: Integers, first: Integers, second: Integers) -> 
     tracks = np.unique(first)
     owners = sums.tracks.owners[tracks]
     robots = int(owners.max()) + 1
-    _, inverse, times = np.unique(
+    _, place, times = np.unique(
         groups[tracks] * robots + owners, return_inverse=True, return_counts=True
     )
-    bad = np.unique(groups[tracks[times[inverse] > 1]])
+    bad = np.unique(groups[tracks[times[place] > 1]])
     maybe = tracks[~np.isin(groups[tracks], bad)]
     sums.add(maybe, groups[maybe])
     unfit = np.unique(groups[maybe[sums.worths(maybe, groups[maybe], belong=True) <= 0.0]])
@@ -321,10 +298,10 @@ def _place(sums: _Sums, groups: Integers, rows: Integers, others: Integers) -> N
 
 def _in_order(groups: Integers) -> Integers:
     """Return groups numbered by where each occurs first."""
-    _, first, inverse = np.unique(groups, return_index=True, return_inverse=True)
+    _, first, place = np.unique(groups, return_index=True, return_inverse=True)
     rank = np.empty(len(first), np.int64)
     rank[np.argsort(first)] = np.arange(len(first))
-    return np.asarray(rank[inverse])
+    return np.asarray(rank[place])
 
 
 def _neighbours(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers, Integers]:
@@ -347,7 +324,7 @@ def _neighbours(settings: AssociationSettings, tracks: Estimates) -> tuple[Integ
     spread = tracks.covariances[first] + tracks.covariances[second]
     spread += 2.0 * settings.robot_error**2 * np.eye(3)
     apart = tracks.positions[first] - tracks.positions[second]
-    near = (apart * np.linalg.solve(spread, apart[..., None])[..., 0]).sum(axis=1) <= GATE
+    near = distance_and_density(apart, spread)[0] <= GATE
     first, second = first[near], second[near]
     pairs = np.sort(np.concatenate((first * len(tracks) + second, second * len(tracks) + first)))
     mine, others = np.divmod(pairs, len(tracks))

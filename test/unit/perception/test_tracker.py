@@ -276,6 +276,20 @@ def test_a_nonsensical_covariance_is_refused_and_the_other_detections_are_not(
     assert len(ours.tracks(scene.stamp_ns, SURE).numbers) == 4
 
 
+@pytest.mark.filterwarnings('error')
+@pytest.mark.parametrize(('across', 'along'), [(0.01, 900.0), (0.001, 100.0)])
+def test_a_thing_of_which_only_the_direction_is_known_stays_one(
+    across: float, along: float
+) -> None:
+    ours, ray = tracker(), np.array([1.0, 2.0, 3.0]) / math.sqrt(14.0)
+    covariance = across**2 * np.eye(3) + along**2 * np.outer(ray, ray)
+    for look in range(1, 21):
+        stamp_ns = look * SECOND // 10
+        seen = Detections(stamp_ns, ray[None], covariance[None], [{'cup': 1.0}], np.zeros((1, 3)))
+        assert ours.update(seen, stamp_ns) is None
+    assert ours.tracks(stamp_ns).numbers.tolist() == [1]
+
+
 def test_a_position_that_is_no_number_is_refused() -> None:
     scene = Scene(7, 4, sensing=Sensing(detected=1.0))
     scene.step()
