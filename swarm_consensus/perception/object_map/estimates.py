@@ -114,13 +114,19 @@ _ARRAYS = (
     *('velocities', 'speed_deviations', 'sizes', 'log_odds', 'beliefs'),
 )
 
+# The columns of `_Reported.table`.
+_NUMBER, _STAMP, _SEEN, _EXISTENCE = range(4)
+_POSITION, _DEVIATIONS, _SKEWS, _SIZE, _VELOCITY = (slice(at, at + 3) for at in range(4, 19, 3))
+_SPEED_DEVIATION = 19
+_COLUMNS = 20
+
 
 @dataclass(frozen=True, slots=True)
 class _Reported:
     """
     Tracks of one robot in the whole numbers of its pages; all robots' are converted at once.
 
-    :param table: a row for each track, as `_reported` makes it.
+    :param table: a row for each track, [tracks, _COLUMNS].
     :param shares: probability of each of the labels, and 0 at the end.
     """
 
@@ -152,7 +158,7 @@ def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...])
         for page, track in rows
     ]
     ids = tuple([track.ids for _, track in rows])
-    return _Reported(np.array(table, np.int64).reshape(len(rows), 20), labels, shares, ids)
+    return _Reported(np.array(table, np.int64).reshape(-1, _COLUMNS), labels, shares, ids)
 
 
 def _settled(pages: Mapping[int, Page]) -> _Reported:
@@ -165,7 +171,7 @@ def _settled(pages: Mapping[int, Page]) -> _Reported:
 
 def _renewed(known: _Reported, first: Page) -> _Reported:
     """Return the tracks of one robot with the newer states that its first page has of some."""
-    numbers, stamps = known.table[:, :2].T.tolist()
+    numbers, stamps = known.table[:, _NUMBER].tolist(), known.table[:, _STAMP].tolist()
     places = {number: row for row, number in enumerate(numbers)}
     rows = [
         (first, track)
@@ -190,20 +196,20 @@ def _estimates(robots: tuple[str, ...], parts: Sequence[_Reported]) -> Estimates
     beliefs[:, -1] = np.maximum(1.0 - beliefs.sum(axis=1), 0.0)
     beliefs /= np.maximum(beliefs.sum(axis=1, keepdims=True), 1e-9)
     table = np.concatenate([part.table for part in parts])
-    numbers, stamps, seen, existence = table[:, :4].T
+    stamps, seen = table[:, _STAMP], table[:, _SEEN]
     return Estimates(
         robots,
         np.repeat(np.arange(len(parts)), [len(part.ids) for part in parts]),
-        numbers,
+        table[:, _NUMBER],
         stamps,
         stamps - 1000 * seen,
         seen > LOST_MS,
-        table[:, 4:7] * LENGTH_M,
-        _covariances(table[:, 7:10], table[:, 10:13] * LENGTH_M),
-        table[:, 13:16] * SIZE_M,
-        table[:, 16:19] * LENGTH_M,
-        table[:, 19] * LENGTH_M,
-        existence * ODDS_STEP,
+        table[:, _POSITION] * LENGTH_M,
+        _covariances(table[:, _DEVIATIONS], table[:, _SKEWS] * LENGTH_M),
+        table[:, _SIZE] * SIZE_M,
+        table[:, _VELOCITY] * LENGTH_M,
+        table[:, _SPEED_DEVIATION] * LENGTH_M,
+        table[:, _EXISTENCE] * ODDS_STEP,
         labels,
         beliefs,
         tuple(chain.from_iterable(part.ids for part in parts)),
