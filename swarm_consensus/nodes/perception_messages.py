@@ -9,13 +9,14 @@ would cost more than all that is done with them here.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 import math
 import struct
 
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.nodes.cdr import ORDERS, ORIGIN, CdrReader, CdrWriter
+from swarm_consensus.nodes.cdr import DOUBLE_BYTES, ORDERS, ORIGIN, CdrReader, CdrWriter
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.rigid import Quaternion, matrices
 from swarm_consensus.perception.surfaces import DepthPicture, points_of_scan, view_depth
@@ -36,6 +37,8 @@ ANY_TURN = math.pi**2 / 3.0
 # Labels that are less probable are left out.
 LABEL_MIN = 0.01
 AS_IT_IS: Quaternion = (0.0, 0.0, 0.0, 1.0)
+# An empty string, filled up so that the next detection begins at a multiple of 8.
+_NO_ID = struct.pack('<I4x', 1)
 
 
 @value
@@ -94,13 +97,25 @@ def boxes_to_serialized(
     rows[:, 0], rows[:, 4:8] = scores, AS_IT_IS
     rows[:, -5:-3] = (corners[:, :2] + corners[:, 2:]) / 2
     rows[:, -2:] = corners[:, 2:] - corners[:, :2]
-    for label, row in zip(labels, rows, strict=True):
-        writer.block(header)
-        writer.number('I', 4, 1)
-        writer.text(label)
-        writer.doubles(row)
-        writer.text('')
-    return writer.data()
+    parts = [writer.data()]
+    header += bytes(-len(header) % 4)
+    at = len(parts[0]) - ORIGIN
+    for label, row in zip(labels, rows.astype('<f8', copy=False), strict=True):
+        named = _one_label(label, (at + len(header)) % DOUBLE_BYTES)
+        parts += (header, named, row.tobytes(), _NO_ID)
+        at = 0
+    return b''.join(parts)
+
+
+@lru_cache(maxsize=4096)
+def _one_label(label: str, at: int) -> bytes:
+    """Return a list of one hypothesis up to its score, so many bytes behind a multiple of 8."""
+    writer = CdrWriter()
+    writer.block(bytes(at))
+    writer.number('I', 4, 1)
+    writer.text(label)
+    writer.doubles(np.zeros(0))
+    return writer.data()[ORIGIN + at :]
 
 
 def things_to_serialized(things: Things) -> bytes:
