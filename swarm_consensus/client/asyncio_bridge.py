@@ -20,6 +20,7 @@ from swarm_consensus.client.errors import ClientClosedError
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.watches import BACKLOG_MAX, Stream, overrun
 from swarm_consensus.nodes.executor import SPIN_PERIOD, make_context, make_executor
+from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 from swarm_consensus.nodes.participant import destroy_last_node
 
 T = TypeVar('T')
@@ -248,7 +249,7 @@ class _ClientThread:
         self._executor.add_node(self._node)
         self._lock = threading.Lock()
         self._stopping = False
-        self._waiting: deque[Callable[[], None]] = deque()
+        self._tasks = OrderedTasks()
         # A daemon, so that a program that forgets to close can still end.
         self._thread = threading.Thread(target=self._spin, name=node_name, daemon=True)
         self._thread.start()
@@ -270,9 +271,7 @@ class _ClientThread:
 
         with self._lock:
             if not self._stopping:
-                # A task takes the oldest work: the executor of Jazzy runs its newest task first.
-                self._waiting.append(attempt)
-                self._executor.create_task(lambda: self._waiting.popleft()())
+                self._tasks.create(self._executor, attempt)
 
     def close(self) -> None:
         """End the thread and destroy everything; what is under way fails."""

@@ -19,6 +19,7 @@ from swarm_consensus.inference.trial import Score
 from swarm_consensus.msg import ModelTrial, ModelVersion
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.model_adoption import ModelAdoption, Request
+from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 
 TRIAL_DEPTH = 10
 # Models that one consensus_node may share; it tells the version of each.
@@ -47,6 +48,7 @@ class ModelFollowing:
         self._model = model
         self._adoption = adoption
         self._model_hash = model_hash
+        self._tasks = OrderedTasks()
         # Decided parameters that were handed to the adoption last.
         self._asked = ''
         # Ones that found no room among the trials yet.
@@ -104,7 +106,7 @@ class ModelFollowing:
 
         def done(attempt: Attempt) -> None:
             if executor is not None:
-                executor.create_task(self._tell, version, attempt)
+                self._tasks.create(executor, self._tell, version, attempt)
 
         request = Request(version.file, version.parameters_hash, version.candidate, done)
         taken = self._adoption.put(request)

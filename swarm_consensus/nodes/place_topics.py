@@ -31,6 +31,7 @@ from swarm_consensus.composition.picture_topics import (
 from swarm_consensus.nodes.camera_topic import camera_taker
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.matched_subscription import MatchedSubscription
+from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 from swarm_consensus.nodes.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.nodes.perception_messages import (
     Things,
@@ -105,6 +106,7 @@ class PlaceTopics:
         self._node = node
         self._locating = Locating(settings)
         self._destroyed = False
+        self._tasks = OrderedTasks()
         # Of what is no detection: transforms, calibrations.
         self._problems = Problems()
         self._group = MutuallyExclusiveCallbackGroup()
@@ -186,7 +188,7 @@ class PlaceTopics:
 
         executor = self._node.executor
         if executor is not None:
-            executor.create_task(add)
+            self._tasks.create(executor, add)
 
     # -- in the executor --------------------------------------------------------------------------
 
