@@ -17,6 +17,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.protocols.values import value
+from swarm_consensus.storage.turns import started
 
 WAITING_MAX = 4
 
@@ -94,8 +95,7 @@ class ModelAdoption:
         except Full:
             return False
         if self._thread is None:
-            self._thread = threading.Thread(target=self._work, name='adoption', daemon=True)
-            self._thread.start()
+            self._thread = started('adoption', self._work, self._failed)
         return True
 
     def stop(self) -> None:
@@ -115,25 +115,22 @@ class ModelAdoption:
 
     def _work(self) -> None:
         adoption: Adoption | None = None
-        try:
-            while (request := self._requests.get()) is not None:
-                if adoption is None:
-                    try:
-                        adoption = Adoption(self._spec, self._held_out, self._margin)
-                    except ModelError as error:
-                        self._end(request, Attempt(None, str(error)))
-                        continue
-                attempt = adoption.attempt(request.file, request.parameters_hash)
-                if attempt.model is not None and not request.trial_only:
-                    self._swap(attempt.model)
-                    adoption.adopted(attempt)
-                    self.counters.adopted += 1
-                    self.counters.parameters_hash = attempt.parameters_hash
-                    score = attempt.score
-                    self.counters.accuracy = None if score is None else score.accuracy
-                self._end(request, attempt)
-        except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
-            self._failed(error)
+        while (request := self._requests.get()) is not None:
+            if adoption is None:
+                try:
+                    adoption = Adoption(self._spec, self._held_out, self._margin)
+                except ModelError as error:
+                    self._end(request, Attempt(None, str(error)))
+                    continue
+            attempt = adoption.attempt(request.file, request.parameters_hash)
+            if attempt.model is not None and not request.trial_only:
+                self._swap(attempt.model)
+                adoption.adopted(attempt)
+                self.counters.adopted += 1
+                self.counters.parameters_hash = attempt.parameters_hash
+                score = attempt.score
+                self.counters.accuracy = None if score is None else score.accuracy
+            self._end(request, attempt)
 
     def _end(self, request: Request, attempt: Attempt) -> None:
         if attempt.reason:

@@ -41,6 +41,7 @@ from swarm_consensus.runtime.model_events import (
 from swarm_consensus.runtime.model_setup import ModelSetup
 from swarm_consensus.storage.chunks import FolderChunks
 from swarm_consensus.storage.folder import sync_folder
+from swarm_consensus.storage.turns import started
 
 CHUNKS_BYTES_MAX = 2 << 30
 # Contributions counted from here on in each boot, so that none needs a note on the disk.
@@ -176,8 +177,7 @@ class ModelWorker:
     def begin(self, put: Callable[[Input], object]) -> None:
         """Start the thread; `put` hands an input to the runtime."""
         self._put = put
-        self._thread = threading.Thread(target=self._run, name='models', daemon=True)
-        self._thread.start()
+        self._thread = started('models', self._run, self._failed)
 
     def end(self) -> None:
         """End after the work under way."""
@@ -193,11 +193,8 @@ class ModelWorker:
         self._work.put(work)
 
     def _run(self) -> None:
-        try:
-            while (work := self._work.get()) is not None:
-                work()
-        except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
-            self._failed(error)
+        while (work := self._work.get()) is not None:
+            work()
 
     def _keep(self, made: Made) -> bool:
         return all(self.chunks.keep(chunk, data) for chunk, data in made.chunks.items())

@@ -15,6 +15,7 @@ from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.event_log.worker import Refusal, StreamWorker
 from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.protocols.event_log.records import Page, Reason, Record
+from swarm_consensus.storage.turns import started
 
 DEPTH = 1_000
 # How often it looks for a subscriber, how long a read waits, and the pause after a refusal.
@@ -26,10 +27,17 @@ class Player:
     Publishes the ROS messages of a stream in a thread of its own; pauses while nobody listens.
 
     :param speed: times the pace at which they were published.
+    :param failed: told of an error that ends the thread.
     """
 
     def __init__(
-        self, node: Node, worker: StreamWorker, stream: str, topic: str, speed: float
+        self,
+        node: Node,
+        worker: StreamWorker,
+        stream: str,
+        topic: str,
+        speed: float,
+        failed: Callable[[Exception], object],
     ) -> None:
         self._node = node
         self._worker = worker
@@ -41,8 +49,7 @@ class Player:
         self._warned: set[str] = set()
         self._closed = threading.Event()
         self._answers: SimpleQueue[Page | Refusal | None] = SimpleQueue()
-        self._thread = threading.Thread(target=self._run, name=f'play {stream}', daemon=True)
-        self._thread.start()
+        self._thread = started(f'play {stream}', self._run, failed)
 
     def close(self) -> None:
         """End it."""

@@ -66,7 +66,7 @@ class StreamStore:
     :param incarnation: number of this boot.
     :param settings: of each stream, as parameters.
     :param topics: names of streams by the topics that they capture.
-    :param failed: told of an error that ends the thread of the streams.
+    :param failed: told of an error that ends the thread of the streams, or of a player.
     :param send: hands the runtime what it is to tell other robots.
     """
 
@@ -83,6 +83,7 @@ class StreamStore:
         send: Callable[[StreamLetters], object],
     ) -> None:
         self._topics = topics
+        self._failed = failed
         self._robot = config.robot
         self._objects = ObjectChanges()
         self._players: list[Player] = []
@@ -169,7 +170,7 @@ class StreamStore:
 
     def play(self, node: Node, stream: str, topic: str, speed: float) -> None:
         """Publish the messages of a stream on a topic, until `close`."""
-        self._players.append(Player(node, self._worker, stream, topic, speed))
+        self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
 
     def _append(self, topic: str, kind: type, message: Any, time_ns: int) -> Append:
         """Return what is written of a message; in the thread of the streams."""
