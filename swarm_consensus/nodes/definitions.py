@@ -65,7 +65,9 @@ def message_type(kind: str) -> type:
     """
     package, _, name = kind.partition('/msg/')
     try:
-        found: type = getattr(importlib.import_module(f'{package}.msg'), name)
-    except (ImportError, AttributeError):
-        raise ValueError(f"the type of messages '{kind}' is not installed here") from None
+        found = getattr(importlib.import_module(f'{package}.msg'), name, None)
+    except (ImportError, TypeError):  # the latter for a name that begins with a dot
+        found = None
+    if not isinstance(found, type) or not hasattr(found, 'get_fields_and_field_types'):
+        raise ValueError(f"the type of messages '{kind}' is not installed here")
     return found

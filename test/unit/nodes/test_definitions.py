@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.nodes.definitions import definition
+from swarm_consensus.nodes.definitions import definition, message_type
 
 
 def test_a_definition_has_those_of_its_parts_once_each() -> None:
@@ -19,6 +19,12 @@ def test_a_definition_has_those_of_its_parts_once_each() -> None:
     ]
     belief = definition('swarm_consensus/msg/Belief')
     assert belief.count('MSG: std_msgs/Header') == belief.count('MSG: builtin_interfaces/Time') == 1
+
+
+@pytest.mark.parametrize('kind', ['', '.x/msg/A', 'std_msgs/msg/__name__', 'std_msgs/msg/_string'])
+def test_a_record_may_name_what_is_no_type_of_messages(kind: str) -> None:
+    with pytest.raises(ValueError, match='is not installed here'):
+        message_type(kind)
 
 
 def test_what_is_not_installed_is_said() -> None:
