@@ -42,17 +42,16 @@ def test_what_one_robot_writes_the_others_read_and_watch_and_a_kill_loses_nothin
             changes = two.shared.changes('map/')
             # The first write of a robot waits until it has looked how the others stand.
             assert (await one.shared.put('other', b'', timeout=WAIT_S)).done
+            # One wait for all tries: a wait that is cancelled ends the iterator.
+            first = asyncio.ensure_future(anext(changes))
 
             async def heard():
                 # Until DDS has matched the watch, changes are told to nobody.
                 await one.shared.put('map/first', b'', timeout=WAIT_S)
-                try:
-                    await asyncio.wait_for(anext(changes), 0.5)
-                except TimeoutError:
-                    return False
-                return True
+                return first.done()
 
             await until(heard)
+            assert first.result().key == 'map/first'
             assert (await one.shared.put('map/dock', b'east')).done
             while (told := await asyncio.wait_for(anext(changes), WAIT_S)).key == 'map/first':
                 pass
