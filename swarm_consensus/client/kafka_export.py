@@ -65,7 +65,8 @@ class KafkaExport:
         last = topic.last
         while True:
             page = await self._read(offset, since, wait=WAIT_S if self._follow else 0.0)
-            if last is not None and await self._was_replaced(last, page):
+            # Asked after the page, which may be of the new offsets.
+            if last is not None and await self._was_replaced(last):
                 self._warn(
                     f'stream {self._stream} no longer has the record {last.offset} that Kafka '
                     'has, as after a new disk; the export goes on with what was written later'
@@ -82,12 +83,17 @@ class KafkaExport:
             if not self._follow and offset >= end:
                 return count
 
-    async def _was_replaced(self, last: Exported, behind: LogPage) -> bool:
-        """Return whether offsets have begun anew; asked after the page, which may be of those."""
-        if behind.status is Status.REFUSED:
-            return (await self._read(None, count_max=1)).raise_for_status().end <= last.offset
-        page = (await self._read(last.offset, count_max=1)).raise_for_status()
-        return any(x.offset == last.offset and x.time_ns != last.time_ns for x in page.records)
+    async def _was_replaced(self, last: Exported) -> bool:
+        """Return whether offsets have begun anew, which can happen between any two answers."""
+        page = await self._read(last.offset, count_max=1)
+        if page.status is Status.REFUSED:
+            if (await self._read(None, count_max=1)).raise_for_status().end <= last.offset:
+                return True
+            # The new stream has grown up to the offset meanwhile, or the cause is another one.
+            page = await self._read(last.offset, count_max=1)
+        return page.raise_for_status().end <= last.offset or any(
+            x.offset == last.offset and x.time_ns != last.time_ns for x in page.records
+        )
 
     async def _read(
         self,
