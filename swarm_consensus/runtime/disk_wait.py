@@ -11,14 +11,16 @@ write is done. Meanwhile the first thread touches nothing, and the second does o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
 import threading
+from typing import TypeVarTuple
 
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft import Persist
 from swarm_consensus.storage import Storage
 from swarm_consensus.storage.port import Recovered
+
+Arguments = TypeVarTuple('Arguments')
 
 
 class AttendedStorage:
@@ -48,14 +50,13 @@ class AttendedStorage:
             act()
             return True
 
-    @contextmanager
-    def _attended(self) -> Iterator[None]:
+    def _attended(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
         self._write += 1
         self._under_way = True
         if not self.writing.is_set():
             self.writing.set()
         try:
-            yield
+            write(*arguments)
         finally:
             with self._turn:
                 self._under_way = False
@@ -75,13 +76,11 @@ class AttendedStorage:
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """See the port."""
-        with self._attended():
-            self._storage.write(persist, records)
+        self._attended(self._storage.write, persist, records)
 
     def write_records(self, records: Sequence[Record]) -> None:
         """See the port."""
-        with self._attended():
-            self._storage.write_records(records)
+        self._attended(self._storage.write_records, records)
 
     def note_committed(self, index: int) -> None:
         """See the port."""

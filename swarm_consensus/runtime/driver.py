@@ -219,12 +219,13 @@ class Driver:
             if self._ended.is_set():
                 return
             number, waited_s = disk.write_number, 0.0
-            while number and waited_s < STAND_IN_S_MAX:
+            while waited_s < STAND_IN_S_MAX:
+                # Also where the write is over already: else each quick one would wake this thread.
                 if self._ended.wait(self._patience_s):
                     return
                 waited_s += self._patience_s
                 try:
-                    if not disk.meanwhile(number, stand_in):
+                    if not number or not disk.meanwhile(number, stand_in):
                         break
                 except Exception as error:  # noqa: BLE001 -- the runtime's thread ends with it
                     self._stand_in_error = error

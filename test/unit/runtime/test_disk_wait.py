@@ -9,6 +9,7 @@ from random import Random
 import threading
 import time
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from swarm_testing.patience import WAIT_S
@@ -172,6 +173,25 @@ def test_a_thread_stands_in_for_a_robot_whose_real_disk_stalls(robots: list[Robo
     assert isinstance(answer, KeyValueResponse) and answer.status is Status.DECIDED
     until(lambda: any('the disk took' in str(follower.told) for follower in followers))
     assert leader.leader == before
+
+
+def test_quick_writes_do_not_wake_the_thread_that_stands_by(tmp_path: Path) -> None:
+    """Each time that it wakes, the runtime has to hand the interpreter over."""
+    disk = AttendedStorage(Mock())
+    disk.writing = writing = Mock(wraps=disk.writing)
+    runtime = Mock(disk=disk, sleep_ns=lambda: SECOND)
+    inbox = Robot(names(3)[0], tmp_path, [])
+    driver = Driver(lambda: runtime, inbox, print, print, patience_s=WAIT_S)
+    driver.start()
+    try:
+        disk.write(Persist(None))
+        until(lambda: writing.clear.called)
+        for _ in range(20):
+            disk.write(Persist(None))
+            time.sleep(0.002)
+        assert writing.clear.call_count == 1
+    finally:
+        driver.stop()
 
 
 class ClearedLate(threading.Event):
