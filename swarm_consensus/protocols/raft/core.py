@@ -202,8 +202,6 @@ class Core:
         """Whether this robot votes in the membership in force."""
         return self._robot in self._membership.voters or self._robot in self._membership.outgoing
 
-    def _take_hard_state(self) -> HardState | None:
-        if not self._hard_state_changed:
-            return None
+    def _take_hard_state(self) -> HardState:
         self._hard_state_changed = False
         return HardState(self._term, self._vote, self._lost)

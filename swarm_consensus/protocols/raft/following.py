@@ -183,9 +183,9 @@ class Following(Election):
 
     def _follow_commit(self) -> None:
         """Commit what the leader has committed and this log is known to share."""
-        index = min(self._leader_commit, self._matched)
-        if index > self._log.commit:
-            self._commit_to(index)
+        commit = self._log.commit
+        if self._leader_commit > commit and self._matched > commit:
+            self._commit_to(min(self._leader_commit, self._matched))
 
     def _on_heartbeat(self, message: Heartbeat) -> None:
         if not 0 <= message.commit <= NUMBER_MAX or not 0 <= message.round <= NUMBER_MAX:

@@ -288,15 +288,13 @@ class RaftLog:
         self.commit = index
         if index > self.sealed:
             self.sealed = index
-        return self.slice(before + 1, index)
+        return self._entries[before - self.base_index : index - self.base_index]
 
     def hand_out(self) -> tuple[Entry, ...]:
         """Return the committed entries that were not handed out before."""
-        if self.handed == self.commit:
-            return ()
-        entries = tuple(self.slice(self.handed + 1, self.commit))
+        handed, base = self.handed, self.base_index
         self.handed = self.commit
-        return entries
+        return tuple(self._entries[handed - base : self.commit - base])
 
     def save(self, hard_state: HardState | None) -> Persist | None:
         """Return what is new and must become durable, or None."""
@@ -305,7 +303,7 @@ class RaftLog:
             if self._unsaved_snapshot:
                 return self._save_snapshot(hard_state, ())
             return None if hard_state is None else Persist(hard_state)
-        entries = tuple(self.slice(self._unsaved, last))
+        entries = tuple(self._entries[self._unsaved - 1 - self.base_index :])
         self._unsaved = last + 1
         if self._unsaved_snapshot:
             return self._save_snapshot(hard_state, entries)
@@ -329,14 +327,16 @@ class RaftLog:
         :returns: whether more of the log is durable now. False also for a write nobody knows.
         """
         writes = self._writes
-        known = -1
-        for place, write in enumerate(writes):
-            if write.index == index and write.term == term:
-                known = place
-                break
         valid_to = 0
-        for _ in range(known + 1):
-            valid_to = max(valid_to, writes.popleft().valid_to)
+        for write in writes:
+            if write.valid_to > valid_to:
+                valid_to = write.valid_to
+            if write.index == index and write.term == term:
+                break
+        else:
+            return False
+        while writes.popleft() is not write:
+            pass
         if valid_to <= self.persisted:
             return False
         self.persisted = valid_to

@@ -132,11 +132,10 @@ class Outsiders(VoterManager):
         return super()._would_vote(message)
 
     def _on_append_reply(self, message: AppendReply) -> None:
-        asked = self._now - self._asked_at <= self._config.election_ticks
         if (
             message.rejected
             and message.hint_index > 0
-            and asked
+            and self._now - self._asked_at <= self._config.election_ticks
             and not self._log.last_index
             and self._role is not Role.LEADER
             and self._is_peer(message.follower)

@@ -23,6 +23,8 @@ from swarm_consensus.protocols.raft.outsiders import Outsiders
 from swarm_consensus.protocols.raft.quorum import quorum_size
 from swarm_consensus.protocols.raft.status import Contradiction, Drop, RaftStatus, Role
 
+_LEADER = Role.LEADER
+
 
 class Raft(Outsiders):
     """
@@ -39,7 +41,7 @@ class Raft(Outsiders):
     def tick(self) -> None:
         """Let one tick of time pass."""
         self._now += 1
-        if self._role is Role.LEADER:
+        if self._role is _LEADER:
             self._tick_leader()
         else:
             self._tick_election()
@@ -71,7 +73,7 @@ class Raft(Outsiders):
         waits = self._proposals or self._reads or self._changes or self._pieces_due
         if self._dirty or waits or self._founding:
             return 1
-        due = self._beat_at if self._role is Role.LEADER else self._timer + self._timeout
+        due = self._beat_at if self._role is _LEADER else self._timer + self._timeout
         if self._target:
             due = min(due, self._transfer_due)
         return max(1, due - self._now)
@@ -138,7 +140,7 @@ class Raft(Outsiders):
 
     def heirs(self) -> tuple[str, ...]:
         """Return the voters that could take over from this leader at once; () where it is none."""
-        return tuple(p.robot for p in self._heirs()) if self._role is Role.LEADER else ()
+        return tuple(p.robot for p in self._heirs()) if self._role is _LEADER else ()
 
     def silent(self, ticks: int) -> tuple[str, ...]:
         """
@@ -237,62 +239,58 @@ class Raft(Outsiders):
         self._dirty = False
         if self._changes and self._leader:
             self._flush_changes()
-        if self._role is Role.LEADER:
+        if self._role is _LEADER:
             if self._held:
                 self._flush_proposals()
-            self._flush_reads_leader()
+            if self._reads_held or self._reads_remote:
+                self._flush_reads_leader()
             self._flush_leader()
             if self._pieces_now:
                 self._flush_pieces_leader()
         elif self._leader:
             if self._held:
                 self._flush_proposals()
-            self._flush_reads_follower()
+            if self._reads_ask:
+                self._flush_reads_follower()
             self._flush_follower()
             if self._incoming is not None or self._pieces_ack is not None:
                 self._flush_pieces_follower()
         if self._reads_ready:
             self._release_reads()
         install = self._take_install() if self._install is not None else None
-        persist = self._log.save(self._take_hard_state())
-        committed = self._log.hand_out()
+        log = self._log
+        persist = log.save(self._take_hard_state() if self._hard_state_changed else None)
+        committed = log.hand_out() if log.handed < log.commit else ()
         send_now, send_after = self._send_now, self._send_after
         reads, results, transfers = self._read_results, self._results, self._transfer_results
         changes = self._change_results
-        if not (
-            send_now
-            or persist
-            or send_after
-            or committed
-            or reads
-            or results
-            or transfers
-            or changes
-        ):
+        seldom = bool(reads or transfers or changes)
+        if not (send_now or persist or send_after or committed or results or seldom):
             return None
         effects = Effects(
             tuple(send_now),
             persist,
             tuple(send_after),
             committed,
-            tuple(reads),
+            tuple(reads) if seldom else (),
             tuple(results),
-            tuple(transfers),
-            tuple(changes),
-            install=install,
+            tuple(transfers) if seldom else (),
+            tuple(changes) if seldom else (),
+            install,
         )
         send_now.clear()
         send_after.clear()
-        reads.clear()
         results.clear()
-        transfers.clear()
-        changes.clear()
+        if seldom:
+            reads.clear()
+            transfers.clear()
+            changes.clear()
         return effects
 
     def status(self) -> RaftStatus:
         """Return how Raft stands here."""
         log = self._log
-        leads = self._role is Role.LEADER
+        leads = self._role is _LEADER
         match = {p.robot: p.match for p in self._followers}
         if leads:
             match[self._robot] = log.persisted
@@ -326,7 +324,7 @@ class Raft(Outsiders):
     @property
     def has_quorum(self) -> bool:
         """Return whether this robot is in contact with a quorum, itself or by its leader."""
-        return self._quorum_heard() if self._role is Role.LEADER else self._hears_leader
+        return self._quorum_heard() if self._role is _LEADER else self._hears_leader
 
     @property
     def lost(self) -> str:

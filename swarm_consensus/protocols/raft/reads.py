@@ -177,7 +177,7 @@ class Reads(Transfer):
 
     def _flush_reads_leader(self) -> None:
         """Have the next heartbeat round serve the reads that wait, if there may be any."""
-        if not (self._reads_held or self._reads_remote) or self._log.commit < self._term_start:
+        if self._log.commit < self._term_start:
             return
         for read in self._reads_held:
             read.asked = True
@@ -237,8 +237,6 @@ class Reads(Transfer):
 
     def _flush_reads_follower(self) -> None:
         """Ask the leader for the index of the reads that wait."""
-        if not self._reads_ask or not self._leader:
-            return
         self._reads_ask = False
         if self._reads_held:
             self._read_number += 1
