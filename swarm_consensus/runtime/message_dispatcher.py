@@ -13,7 +13,14 @@ from swarm_consensus.protocols.raft import MESSAGE_TYPES
 from swarm_consensus.runtime.admission import Admission, NotNamed
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import FrameArrived, NameTaken, Notice, Output
+from swarm_consensus.runtime.events import (
+    FrameArrived,
+    FramesOutOfReach,
+    FrameUnreadable,
+    NameTaken,
+    Notice,
+    Output,
+)
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.formats import Formats, KnownFormat
 from swarm_consensus.runtime.membership_service import SWIM_TYPES, MembershipService
@@ -122,6 +129,15 @@ class MessageDispatcher:
         for message in receipt.messages:
             self._message(receipt, message, now_ns, outputs)
         return True
+
+    def count(
+        self, item: FrameUnreadable | FramesOutOfReach, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Count frames that cannot be taken in."""
+        if isinstance(item, FrameUnreadable):
+            self._guard.unreadable(item.size)
+        else:
+            self._guard.counters.out_of_reach += item.count
 
     def _stranger(self, robot: str, now_ns: int) -> None:
         """Tell a robot that nobody here listens to it."""

@@ -128,7 +128,9 @@ class ActivityHost:
     @property
     def waits(self) -> bool:
         """Whether something has to be tried again when a time has passed."""
-        return bool(self._starting) or any(
+        if self._starting:
+            return True
+        return bool(self._running) and any(
             each.end is not None or each.beat is not None for each in self._running.values()
         )
 

@@ -64,11 +64,9 @@ class MissionRobots:
     @property
     def waits(self) -> bool:
         """Whether something is to be said to the log."""
-        return bool(
-            self._searches.won
-            or self._again
-            or any(self._end_of(activity) for _, activity in self._held.values())
-        )
+        if self._searches.won or self._again:
+            return True
+        return bool(self._held) and any(self._end_of(each) for _, each in self._held.values())
 
     def look(self, row: MissionRow) -> None:
         """See which robots a mission wants, or has."""

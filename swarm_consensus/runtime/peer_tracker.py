@@ -95,6 +95,7 @@ class PeerTracker:
 
     :param signed: whether the swarm has keys; all frames told of here are then signed.
     :param liars: how many robots may lie.
+    :ivar probing: this robot still listens for its own name.
     :ivar presence_due_ns: when the next sign of life is to be sent.
     :ivar certain: robots that are there by the membership, and no suspects.
     :ivar left: robots that have left.
@@ -125,7 +126,7 @@ class PeerTracker:
         self._named = frozenset(config.robots)
         alone = config.robots == (config.robot,) and not config.open_membership
         self._probe_until_ns = now_ns + config.name_probe_ns * (1 if alone else LONELY_PROBES)
-        self._probing = config.name_probe_ns > 0
+        self.probing = config.name_probe_ns > 0
         self._in_contact = alone
         self._probes: dict[str, _Probe] = {}
         self._told_in_use = 0
@@ -137,11 +138,6 @@ class PeerTracker:
     def all_near(self) -> bool:
         """Return whether each robot that swarm.yaml names was heard, or probes for its name."""
         return self._named <= {self._config.robot, *self._heard, *self._probes}
-
-    @property
-    def probing(self) -> bool:
-        """Return whether this robot still listens for its own name."""
-        return self._probing
 
     def contact(self, now_ns: int) -> None:
         """Note that something of the swarm is heard: from now somebody can tell us of our name."""
@@ -226,10 +222,10 @@ class PeerTracker:
         if pressure:
             seldom = max(period, self._config.peer_timeout_ns // PRESENCES_A_TIMEOUT)
             period += int((seldom - period) * pressure)
-        if self._probing:
+        if self.probing:
             period = min(period, self._config.name_probe_ns // PROBES)
         self.presence_due_ns = now_ns + max(period, 1)
-        return Presence(self._probing, standing)
+        return Presence(self.probing, standing)
 
     def probe_ended(self, now_ns: int, told: Set[str] = frozenset()) -> bool:
         """
@@ -238,13 +234,13 @@ class PeerTracker:
         :param told: robots that have told this one how far it had been (past.py). Where any has,
             there is more time for the others that are heard.
         """
-        if not self._probing or now_ns < self._probe_until_ns:
+        if not self.probing or now_ns < self._probe_until_ns:
             return False
         late_ns = (LONELY_PROBES - 1) * self._config.name_probe_ns
         if told and now_ns < self._probe_until_ns + late_ns:
             if not self._named.intersection(self._heard) <= told:
                 return False
-        self._probing = False
+        self.probing = False
         self.presence_due_ns = now_ns
         return True
 
@@ -293,7 +289,7 @@ class PeerTracker:
         :param teller: robot that says so; our own name where it is the one that bears it.
         :returns: whether this robot gives way.
         """
-        if self._probing and (told.robot, told.nonce) == (self._config.robot, self._boot[1]):
+        if self.probing and (told.robot, told.nonce) == (self._config.robot, self._boot[1]):
             self._told_in_use += 1
             self._tellers.add(teller)
         believed = self._config.robot in self._tellers or len(self._tellers) > self._liars
@@ -301,7 +297,7 @@ class PeerTracker:
 
     def answer(self, header: FrameHeader, their_presence: Presence | None) -> NameInUse | None:
         """Return what is to be told to a robot that probes for our name, where we bear it."""
-        if self._probing or not self._signed:
+        if self.probing or not self._signed:
             return None
         if their_presence is None or not their_presence.probing:
             return None
@@ -318,7 +314,7 @@ class PeerTracker:
         if len(self._impostor_sequences) > 64:
             self._impostor_sequences = {header.nonce: seen}
         seen.add(header.sequence)
-        if not self._probing:
+        if not self.probing:
             # Answer a probe at once: the newcomer is to hear us before its probe ends.
             self.presence_due_ns = now_ns
         if len(seen) < IMPOSTOR_FRAMES:
@@ -327,6 +323,6 @@ class PeerTracker:
         if self._signed and header.incarnation < self._boot[0]:
             return False
         they_probe = their_presence is not None and their_presence.probing
-        if self._probing != they_probe:
-            return self._probing
+        if self.probing != they_probe:
+            return self.probing
         return self._boot < (header.incarnation, header.nonce)

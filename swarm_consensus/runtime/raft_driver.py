@@ -45,6 +45,7 @@ from swarm_consensus.transport.frame import TrafficClass
 # To look a member up in its Enum takes as long as the rest of the line, and each entry passes here.
 _COMMAND = EntryKind.COMMAND
 _COMMITTED = Outcome.COMMITTED
+_LEADER = Role.LEADER
 
 REFUSALS = {
     Refusal.OVERLOADED: 'OVERLOADED: too many proposals are under way; try again later',
@@ -135,7 +136,7 @@ class RaftDriver:
     def move_time(self, now_ns: int) -> bool:
         """Move committed time, where this robot leads; returns whether it did."""
         leases = self._state.keyvalue.leases
-        term = self._raft.term if self._raft.role is Role.LEADER else 0
+        term = self._raft.term if self._raft.role is _LEADER else 0
         clock = self._lease_clock
         # Only the leader counts, so the others need not ask.
         needed = term > 0 and any(needs_time() for needs_time in self._needs_time)
@@ -175,8 +176,8 @@ class RaftDriver:
                     outputs.append(Notice('there is room on the disk; the log goes on'))
                     self._held = None
                     self._let_missed_time_pass()
-                if effects.persist.end is not None:
-                    self._raft.persisted(*effects.persist.end)
+                if (end := effects.persist.end) is not None:
+                    self._raft.persisted(*end)
             for send in effects.send_after:
                 self._sender.offer(send.message, send.to)
             if effects.send_after:

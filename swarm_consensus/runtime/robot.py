@@ -118,7 +118,7 @@ class RobotRuntime:
         self.disk = storage = AttendedStorage(storage)
         self._incarnation = incarnation
         nonce = random.getrandbits(63)
-        self._counters = FrameCounters()
+        counters = FrameCounters()
         swarm = swarm_hash(config.swarm)
         verifier = None if keys is None else Verifier(keys.public.robots)
         self._guard: Guard[object] = Guard(
@@ -129,7 +129,7 @@ class RobotRuntime:
             codec=codec,
             frame_bytes_max=config.frame_bytes_max,
             verifier=verifier,
-            counters=self._counters,
+            counters=counters,
             guests_max=config.members_max if config.open_membership else 0,
             format_max=NEWEST_FORMAT,
         )
@@ -166,7 +166,7 @@ class RobotRuntime:
             incarnation=incarnation,
             nonce=nonce,
             signer=signer,
-            counters=self._counters,
+            counters=counters,
             now_ns=now_ns,
         )
         self._sender = Sender(
@@ -240,17 +240,11 @@ class RobotRuntime:
         self._reporter = Reporter(
             core,
             flow=flow,
-            counters=self._counters,
+            counters=counters,
             swim=self._swim,
             features=self._features,
             formats=self._formats,
             admission=self._admission,
-        )
-        self._request_dispatcher = RequestDispatcher(
-            {Tuned: self._tune, FrameUnreadable: self._count, FramesOutOfReach: self._count},
-            self._features,
-            self._admission,
-            self._members,
         )
         self._message_dispatcher = MessageDispatcher(
             core,
@@ -263,6 +257,13 @@ class RobotRuntime:
             work=self._work,
             formats=self._formats,
             admission=self._admission,
+        )
+        count = self._message_dispatcher.count
+        self._request_dispatcher = RequestDispatcher(
+            {Tuned: self._tune, FrameUnreadable: count, FramesOutOfReach: count},
+            self._features,
+            self._admission,
+            self._members,
         )
         self._origin_ns = now_ns
         self._ticks_done = 0
@@ -321,13 +322,7 @@ class RobotRuntime:
                 return outputs
             if self._work.move_time(now_ns):
                 self._work.carry_out(now_ns, outputs)
-            for feature in self._stepping:
-                for _ in range(feature.rounds_max):
-                    made = self._proposals.made
-                    feature.step(ticked, now_ns, outputs)
-                    if self._proposals.made == made:
-                        break
-                    self._work.carry_out(now_ns, outputs)
+            self._step_features(ticked, now_ns, outputs)
         self._touched.clear()
         if notice is not None and notice is self._sender.notice:
             # Other work goes on and on, and no append came: it has waited long enough.
@@ -338,6 +333,19 @@ class RobotRuntime:
                 feature.expire(now_ns, outputs)
         self._reporter.report(outputs, now_ns, ticked)
         return outputs
+
+    def _step_features(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Let each feature do what is due; again after what it proposed is carried out."""
+        proposals = self._proposals
+        for feature in self._stepping:
+            made, rounds = proposals.made, 1
+            feature.step(ticked, now_ns, outputs)
+            while proposals.made != made:
+                self._work.carry_out(now_ns, outputs)
+                if rounds == feature.rounds_max:
+                    break
+                made, rounds = proposals.made, rounds + 1
+                feature.step(ticked, now_ns, outputs)
 
     def sleep_ns(self) -> int:
         """Return how long nothing is due unless an input comes."""
@@ -369,11 +377,9 @@ class RobotRuntime:
                 ticks = due
                 if ticks <= 1:
                     return 1
-        due_ns = min(
-            self._members.presence_due_ns, self._reporter.due_ns, self._formats.due_ns
-        )
-        if self._lease_clock.due_ns is not None:
-            due_ns = min(due_ns, self._lease_clock.due_ns)
+        due_ns = min(self._members.presence_due_ns, self._reporter.due_ns, self._formats.due_ns)
+        if (lease_ns := self._lease_clock.due_ns) is not None:
+            due_ns = min(due_ns, lease_ns)
         ticks = min(ticks, -(-(due_ns - now_ns) // self._config.tick_ns))
         if not self._log_members.guest:
             ticks = min(ticks, self._raft.idle_ticks())
@@ -487,12 +493,3 @@ class RobotRuntime:
         self._deciding.weight = settings.weight
         self._evidence.tune(settings.belief_resend_ns)
         self._reporter.period_ns = settings.status_period_ns
-
-    def _count(
-        self, item: FrameUnreadable | FramesOutOfReach, now_ns: int, outputs: list[Output]
-    ) -> None:
-        """Count frames that cannot be taken in."""
-        if isinstance(item, FrameUnreadable):
-            self._guard.unreadable(item.size)
-        else:
-            self._counters.out_of_reach += item.count

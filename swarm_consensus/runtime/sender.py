@@ -58,6 +58,8 @@ class Sender:
     :param dropped: counts what could not be sent.
     :param formats: says what all robots know.
     :ivar now_ns: the time for the byte budget.
+    :ivar budgeted: there is a byte budget, so messages may have to wait.
+    :ivar notice: what waits for more to go with it.
     """
 
     def __init__(
@@ -73,6 +75,7 @@ class Sender:
         self.now_ns = now_ns
         self._outbox = outbox
         self._budget = outbox.budget
+        self.budgeted = outbox.budget is not None
         self._transport = transport
         self._others = len(config.robots) - 1
         self._has_guests = config.open_membership
@@ -81,22 +84,12 @@ class Sender:
         self._formats = formats
         # A commit index on its way to the followers, in a message of its own unless an append that
         # leaves soon tells it: that halves the messages of a robot that proposes one by one.
-        self._notice: Send | None = None
-
-    @property
-    def notice(self) -> Send | None:
-        """Return what waits for more to go with it."""
-        return self._notice
+        self.notice: Send | None = None
 
     @property
     def due_ns(self) -> int | None:
         """Return when more of what waits may leave; None: nothing waits for time to pass."""
         return self._outbox.due_ns
-
-    @property
-    def budgeted(self) -> bool:
-        """Return whether there is a byte budget, so that messages may have to wait."""
-        return self._budget is not None
 
     def begin(self, now_ns: int) -> None:
         """Begin a step: let the time pass, and send what may leave by now."""
@@ -147,21 +140,21 @@ class Sender:
 
     def offer_raft(self, send: Send) -> None:
         """Queue a message of Raft; what tells of commits and nothing else waits for company."""
-        message, notice = send.message, self._notice
+        message, notice = send.message, self.notice
         if isinstance(message, Heartbeat) and not message.round:
             if notice is not None and notice.to != send.to:
                 self.offer(notice.message, notice.to)
-            self._notice = send
+            self.notice = send
             return
         if notice is not None and isinstance(message, AppendEntries):
             # The index that the notice tells was reached before this append was made.
             if set(notice.to).issubset(send.to):
-                self._notice = None
+                self.notice = None
         self.offer(message, send.to)
 
     def send_notice(self) -> None:
         """Send what waited for more to go with it."""
-        notice, self._notice = self._notice, None
+        notice, self.notice = self.notice, None
         if notice is not None:
             self.offer(notice.message, notice.to)
             self.send()

@@ -305,7 +305,8 @@ class TaskFeature(Feature):
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Stop in time, and do all that is due, unless the log stands still."""
-        self._watch_duty(now_ns, outputs)
+        if self._work.held or self._departing_ns is not None:
+            self._watch_duty(now_ns, outputs)
         if self._used and not self._log_held():
             self._carry_out(ticked, now_ns, outputs)
 

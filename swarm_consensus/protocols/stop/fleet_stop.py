@@ -271,15 +271,15 @@ class FleetStop:
         """Return after how many ticks, at least 1, something is due by time alone."""
         if self.unkept or self._speak or self.survey.has_new_reports:
             return 1
-        due = _NEVER
-        if self.asking or self.gated and not self._informed:
+        due, gated = _NEVER, self.gated
+        if self.asking or gated and not self._informed:
             due = self._ask_at
         if self._stops:
             due = min(due, self._repeat_at)
-        if self.gated:
+        if gated:
             due = min(due, self._gate_at + self._config.gate_ticks + 1)
-        if self._now < self._rest_until and self.gated:
-            due = min(due, self._rest_until)
+            if self._now < self._rest_until:
+                due = min(due, self._rest_until)
         return max(1, due - self._now)
 
     # -- the others -------------------------------------------------------------------------------
