@@ -55,8 +55,10 @@ demo-search:  ## five robots with cameras search four rooms in a simulation, in 
 WITH_NODES := $(wildcard test/node test/launch test/package)
 TESTS ?= $(if $(filter kilted,$(ROS)),test,$(WITH_NODES))
 PYTEST_ARGS ?=
-# Robots mostly wait, so six files of their tests run side by side, but for those that measure or start
-# many robots; and what starts none fills the time between (build_support/run_tests.py).
+# Robots mostly wait, so several files of their tests run side by side, but for those that measure or
+# start many robots; and what starts none fills the time between (build_support/run_tests.py).
+# One more than there are cores: robots that wait for a busy core cost time, too.
+AT_ONCE := $(shell cores=$$(nproc 2>/dev/null || echo 2); echo $$((cores < 5 ? cores + 1 : 6)))
 # Those of test/long_tests.txt are left to TESTS=long, unless their files are named.
 CHOSEN := $(if $(filter long,$(TESTS)),long,not long)
 ifneq ($(filter $(TESTS),test long),)
@@ -66,7 +68,7 @@ BESIDE := test/package
 endif
 ifdef BESIDE
 RUNS := '--beside=-n auto --dist loadscope -m "$(CHOSEN)" $(BESIDE)' \
-	'-n 6 --dist loadfile -m "$(CHOSEN) and not alone" test/node test/launch' \
+	'-n $(AT_ONCE) --dist loadfile -m "$(CHOSEN) and not alone" test/node test/launch' \
 	'-m "$(CHOSEN) and alone" test/node'
 else
 RUNS := '$(TESTS)'

@@ -116,18 +116,18 @@ class Import:
 
 def imports_of(text: str, path: Path) -> Iterator[Import]:
     """Give every import of a module, those in functions and under TYPE_CHECKING too."""
-    parts = path.relative_to(ROOT).with_suffix('').parts
+    file = path.relative_to(ROOT)
+    parts = file.with_suffix('').parts
     for node in ast.walk(ast.parse(text)):
-        place = f'{path.relative_to(ROOT)}:{getattr(node, "lineno", 0)}'
         if isinstance(node, ast.Import):
             for name in node.names:
-                yield Import(place, name.name)
+                yield Import(f'{file}:{node.lineno}', name.name)
         elif isinstance(node, ast.ImportFrom):
             base = list(parts[: len(parts) - node.level]) if node.level else []
             module = '.'.join(base + ([node.module] if node.module else []))
             # `from swarm_consensus.nodes import convert` names a module in its second part.
             for name in node.names:
-                yield Import(place, f'{module}.{name.name}')
+                yield Import(f'{file}:{node.lineno}', f'{module}.{name.name}')
 
 
 def offences(room: str, text: str, path: Path) -> list[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import fnmatch
+from functools import cache
 from importlib.metadata import version
 import importlib.util
 from pathlib import Path
@@ -126,6 +127,7 @@ def test_the_change_log_is_readable_and_names_no_version_beyond_the_package(
     assert newest == package.version
 
 
+@cache
 def imported_packages(folder: Path) -> dict[str, str]:
     """Give what is imported from outside the standard library, and one place of each."""
     found: dict[str, str] = {}

@@ -13,7 +13,7 @@ TOGETHER = (
     'test/simulation/test_storm.py',
 )
 # Whole swarms that drive, render or work all the time. The longer they take the more they cost, so
-# six of them at once never catch up. Those of a lane run one after the other, beside lighter ones.
+# many of them at once never catch up. Those of a lane run one after the other, beside lighter ones.
 LANES = tuple(
     tuple(f'test/node/test_{name}.py' for name in names.split())
     for names in (
