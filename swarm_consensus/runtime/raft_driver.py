@@ -316,7 +316,7 @@ class RaftDriver:
             if known is not None:
                 return known
         try:
-            return self._read(entry, self._formats.in_force)
+            return self._read(entry, self._state.format)
         except MalformedError as error:
             # A broken leader wrote it: every robot, of whatever release, passes over it alike.
             outputs.append(Notice(f'log entry {entry.index} is unreadable: {error}', warning=True))

@@ -186,7 +186,7 @@ class KeyValueStore:
             if isinstance(operation, Delete) and operation.key in self._items:
                 self._delete(index, Delete(operation.key), events)
             elif isinstance(operation, Put):
-                self._set(index, operation, events)
+                self._set(index, operation, self._items.get(operation.key), events)
         return Result(_DONE, index), events
 
     def elapse(self, index: int, previous: int, elapsed_ms: int) -> tuple[bool, Sequence[Event]]:
@@ -204,42 +204,38 @@ class KeyValueStore:
         return due is not None, events
 
     def _put(self, index: int, put: Put, events: Events) -> Result:
-        key, value, lease = put.key, put.value, put.lease
-        before = self._items.get(key)
+        before = self._items.get(put.key)
         if not _fits(put):
             return _stands(ResultStatus.INVALID, index, before)
         if not put.expected.met_by(before):
             return _stands(ResultStatus.CONFLICT, index, before)
-        if lease and lease not in self.leases:
+        if put.lease and put.lease not in self.leases:
             return _stands(ResultStatus.LEASE_NOT_FOUND, index, before)
-        size = self._bytes + len(value)
         if before is None:
-            size += len(key) + ITEM_OVERHEAD_BYTES
-            full = len(self._items) >= KEYS_MAX
+            growth = len(put.key) + len(put.value) + ITEM_OVERHEAD_BYTES
+            if len(self._items) >= KEYS_MAX:
+                return _stands(ResultStatus.FULL, index, before)
         else:
-            size -= len(before.value)
-            full = False
-        if full or (size > STORE_BYTES_MAX and size > self._bytes):
+            growth = len(put.value) - len(before.value)
+        if growth > 0 and self._bytes + growth > STORE_BYTES_MAX:
             return _stands(ResultStatus.FULL, index, before)
-        return self._set(index, put, events)
+        return self._set(index, put, before, events)
 
-    def _set(self, index: int, put: Put, events: Events) -> Result:
+    def _set(self, index: int, put: Put, before: Item | None, events: Events) -> Result:
         """Set a key for which there is room."""
         key, value, lease = put.key, put.value, put.lease
-        before = self._items.get(key)
-        size = self._bytes + len(value)
-        size += len(key) + ITEM_OVERHEAD_BYTES if before is None else -len(before.value)
         if before is None:
+            self._bytes += len(key) + len(value) + ITEM_OVERHEAD_BYTES
             version = 1
             item = Item(key, value, version, index, index, lease)
             insort(self._keys, key)
         else:
+            self._bytes += len(value) - len(before.value)
             version = before.version + 1
             item = Item(key, value, version, before.created_index, index, lease)
             if before.lease:
                 self.leases.detach(key, before.lease)
         self._items[key] = item
-        self._bytes = size
         if lease:
             self.leases.attach(key, lease)
         events.append(Event(_PUT, key, value, version, index))
