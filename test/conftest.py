@@ -11,6 +11,7 @@ import gc
 from pathlib import Path
 from typing import Any
 
+from hypothesis import HealthCheck, settings
 import pytest
 from swarm_testing import long_tests
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
@@ -20,6 +21,12 @@ from swarm_consensus.composition.domains import reserve_domain_id
 from swarm_consensus.runtime.garbage import GARBAGE_THRESHOLDS
 
 FIGURE = 'figure'
+
+# Hypothesis times its examples by the wall clock, and tests stand still for seconds among robots.
+settings.register_profile(
+    'untimed', settings.default, deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.load_profile('untimed')
 
 
 def pytest_configure() -> None:

@@ -410,7 +410,8 @@ def batch_from(twin: ListTwin, step: object) -> Persist:
 
 @given(steps)
 @settings(
-    max_examples=80, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+    max_examples=80,
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 def test_both_storages_equal_a_list(history: list[object]) -> None:
     with tempfile.TemporaryDirectory() as folder:

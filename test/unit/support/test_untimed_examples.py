@@ -1,0 +1,23 @@
+"""A test with generated examples may stand still, as it does on busy cores."""
+
+import time
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+
+def test_neither_a_slow_draw_nor_a_slow_example_is_an_error():
+    pauses, seen = [1.2], []
+
+    def slowly(number):
+        time.sleep(pauses.pop() if pauses else 0)
+        return number
+
+    @settings(max_examples=3, database=None)
+    @given(st.integers().map(slowly))
+    def example(number):
+        time.sleep(0.3)
+        seen.append(number)
+
+    example()
+    assert len(seen) == 3
