@@ -22,6 +22,7 @@ from swarm_consensus.protocols.raft import Raft, Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Misbehaved, Notice, Output
+from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import Frame
@@ -173,7 +174,7 @@ class Accusations:
                         return f'{what} in epoch {first.epoch} of {first.subject}'
         return None
 
-    def exclude(self, raft: Raft, request_id: str, now_ticks: int) -> None:
+    def exclude(self, raft: Raft, request_ids: RequestIds, now_ticks: int) -> None:
         """Take a robot that lied out of the membership, where this robot leads and may."""
         if not self.excluded or raft.role is not Role.LEADER or now_ticks < self._next_change:
             return
@@ -184,4 +185,4 @@ class Accusations:
         learners = tuple(robot for robot in membership.learners if robot not in self._proofs)
         if (voters, learners) != (membership.voters, membership.learners) and voters:
             self._next_change = now_ticks + CHANGE_TICKS
-            raft.change(request_id, voters, learners, CHANGE_TICKS)
+            raft.change(request_ids.new_read(), voters, learners, CHANGE_TICKS)

@@ -266,7 +266,7 @@ class AgreedFeature(Feature):
         if self._held is None and self.used:
             for _ in range(min(ticks, TICKS_MAX)):
                 self.agreement.tick()
-        self.accusations.exclude(self._raft, self._request_ids.new_read(), self._ticks)
+        self.accusations.exclude(self._raft, self._request_ids, self._ticks)
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 unless nothing is due by time alone."""
