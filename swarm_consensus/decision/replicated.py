@@ -180,8 +180,6 @@ class ReplicatedState:
         self.term = term
         if command is None:
             return None
-        if self.missions.used:
-            self.missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
         if isinstance(command, TimeCommand):
             return self._elapse(command)
         session, sequence = parse_request_id(command.request_id)
@@ -193,23 +191,24 @@ class ReplicatedState:
                 outcome = self._expired(command)
             return Applied(command.request_id, outcome, fresh=False)
         applied = self._do(command)
-        if applied.events:
-            self._look_at_format(applied.events)
+        for event in applied.events:
+            if event.key == FORMAT_KEY:
+                self._take_format()
         if applied.outcome is not None:
             self._sessions.finish(session, sequence, applied.outcome)
         return applied
 
-    def _look_at_format(self, events: Sequence[Event]) -> None:
-        """Take over the format in force where its key was changed."""
-        for event in events:
-            if event.key == FORMAT_KEY:
-                self.format = _format_of(self.keyvalue)
+    def _take_format(self) -> None:
+        """Take over the format in force from its key."""
+        self.format = _format_of(self.keyvalue)
+        self.missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
 
     def _elapse(self, command: TimeCommand) -> Applied:
         counted, events = self.keyvalue.elapse(
             self.index, command.previous_index, command.elapsed_ms
         )
-        self._look_at_format(events)
+        if events:
+            self._take_format()
         leases = self.keyvalue.leases
         tasks: Sequence[TaskRecord] = ()
         if counted:
@@ -224,7 +223,7 @@ class ReplicatedState:
     def _do(self, command: _Asking) -> Applied:
         # By far the most.
         if isinstance(command, KeyValueCommand):
-            result, events = self.keyvalue.apply(self.index, command.operation)
+            result, events = self.keyvalue.apply(self.index, command.put or command.operation)
             if command.revoke is not None:
                 self.missions.leases_ended(self.keyvalue.leases.__contains__)
             return Applied(command.request_id, result, result.status is _DONE, events)
@@ -350,7 +349,7 @@ class ReplicatedState:
         self.missions, self.tasks = missions, tasks
         self._further = further
         self.index, self.term, self._digest = image.index, image.term, image.digest
-        self.format = _format_of(keyvalue)
+        self._take_format()
 
 
 def _format_of(keyvalue: KeyValueStore) -> int:

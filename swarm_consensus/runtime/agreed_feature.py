@@ -146,9 +146,9 @@ class AgreedFeature(Feature):
         # When the oldest of what waits for company was said; -1: nothing waits.
         self._said_ns = -1
         # A swarm that decides nothing at this level says nothing about it either.
-        self.used = not config.guest and any(
-            policy.level is Level.AGREED for policy in config.policies
-        )
+        wanted = any(policy.level is Level.AGREED for policy in config.policies)
+        self.used = wanted and not config.guest
+        self.dormant = not wanted and not proofs
         self.look_around()
 
     def _serves(self, subject: str) -> bool:

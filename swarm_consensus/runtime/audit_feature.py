@@ -13,6 +13,7 @@ class AuditFeature(Feature):
 
     requests_at_boot = (AuditRequest,)
     needs_disk = False
+    dormant = True
 
     def __init__(self, core: Core) -> None:
         self._trail = core.deciding.trail
@@ -21,6 +22,7 @@ class AuditFeature(Feature):
     def handle(self, request: AuditRequest, now_ns: int, outputs: list[Output]) -> None:
         """Begin to collect."""
         self._trail.enabled = True
+        self.dormant = False
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while something waits."""

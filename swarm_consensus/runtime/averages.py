@@ -43,6 +43,8 @@ class _Average:
 class Averages(FusedSubjects[_Average]):
     """The averages of one robot, by subject; parameters as in `FusedSubjects`."""
 
+    gossip = Gossip.AVERAGING
+
     def __init__(
         self,
         config: RuntimeConfig,

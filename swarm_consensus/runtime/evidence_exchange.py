@@ -141,6 +141,7 @@ class EvidenceExchange(Feature):
         common = (config, incarnation, deciding, self._relay.neighbours, random)
         self._averages = Averages(*common)
         self._robusts = RobustFusion(*common)
+        self._fusions = [each for each in (self._averages, self._robusts) if each.used]
         self._present: frozenset[str] = frozenset()
         # The same, sorted, and of what: the membership and the tick.
         self._present_sorted: tuple[str, ...] = ()
@@ -204,8 +205,8 @@ class EvidenceExchange(Feature):
         """Let ticks pass."""
         self._stirred = True
         self._relay.pass_time(ticks)
-        self._averages.pass_time(ticks)
-        self._robusts.pass_time(ticks)
+        for fusion in self._fusions:
+            fusion.pass_time(ticks)
 
     def present(
         self, alive: Sequence[str], left: frozenset[str] = frozenset()
@@ -263,9 +264,10 @@ class EvidenceExchange(Feature):
         """Return after how many ticks, at least 1, something is due by time alone."""
         if not self.used:
             return NEVER
-        return min(
-            self._relay.idle_ticks(), self._averages.idle_ticks(), self._robusts.idle_ticks()
-        )
+        ticks = self._relay.idle_ticks()
+        for fusion in self._fusions:
+            ticks = min(ticks, fusion.idle_ticks())
+        return ticks
 
     def carry_out(self, sender: Sender, now_ns: int) -> None:
         """Send what there is to send."""
@@ -275,19 +277,19 @@ class EvidenceExchange(Feature):
         self._stirred = False
         for subject in closed:
             self._relay.forget(subject)
-        self._touched.update(self._averages.step(now_ns), self._robusts.step(now_ns))
+        for fusion in self._fusions:
+            self._touched.update(fusion.step(now_ns))
         for topic, body in self._carried.take().items():
             self._sequence += 1
             item = Item(self._config.robot, self._incarnation, self._sequence, topic, body)
             self._relay.put(self._signed(item))
-        hearing = None if self._config.guest else self._robusts.hearing()
+        hearing = self._robusts.hearing() if self._robusts.used and not self._config.guest else None
         if hearing is not None:
             self._relay.put(self._signed(hearing))
-        for effects in (
-            self._relay.take_effects(sender.waits(TrafficClass.BELIEF)),
-            *self._averages.take_effects(),
-            *self._robusts.take_effects(),
-        ):
+        found = [self._relay.take_effects(sender.waits(TrafficClass.BELIEF))]
+        for fusion in self._fusions:
+            found += fusion.take_effects()
+        for effects in found:
             for send in effects.send if effects is not None else ():
                 sender.offer(send.message, send.to, send.key)
         if self._relay.dropped:

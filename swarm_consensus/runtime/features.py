@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar
 
 from swarm_consensus.decision.replicated import Applied
 from swarm_consensus.decision.replicated_type import ReplicatedType
 from swarm_consensus.decision.types import Status
+from swarm_consensus.protocols.keyvalue import Event
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.transport.guard import Receipt
@@ -26,6 +27,8 @@ class Feature:
     :cvar replicated: its part of the replicated state, where that came after the first release.
     :cvar needs_disk: it takes no messages while the disk is full and the log stands still.
     :cvar rounds_max: how often one step calls it again where what it proposed is committed at once.
+    :ivar dormant: nobody has used it in this boot, so time does not concern it: the loop leaves out
+        `pass_time`, `on_tick`, `step`, `expire` and `idle_ticks`. The feature ends that itself.
     """
 
     requests: ClassVar[tuple[type[Any], ...]] = ()
@@ -34,6 +37,7 @@ class Feature:
     replicated: ClassVar[type[ReplicatedType] | None] = None
     needs_disk: ClassVar[bool] = True
     rounds_max: ClassVar[int] = 1
+    dormant = False
 
     @classmethod
     def is_wanted(cls, core: Core) -> bool:
@@ -75,10 +79,10 @@ class Feature:
         return False
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Note that an entry of the log has changed the replicated state."""
+        """Note what an entry of the log did; of the key-value store only `caught_up` tells."""
 
-    def caught_up(self, outputs: list[Output]) -> None:
-        """Note that all is applied that is known to be decided."""
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
+        """Note that all is applied that is known to be decided, with these changes of keys."""
 
     def read_confirmed(self, request_id: str, index: int) -> None:
         """Note that a read of the log may be answered once `index` is applied."""

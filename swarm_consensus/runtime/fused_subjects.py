@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from random import Random
-from typing import Generic, Protocol, TypeVar
+from typing import ClassVar, Generic, Protocol, TypeVar
 
+from swarm_consensus.decision.types import Gossip
 from swarm_consensus.protocols.fusion.effects import Effects
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.runtime.config import RuntimeConfig
@@ -56,8 +57,12 @@ class FusedSubjects(Generic[WorkT]):
     The subjects of one robot that are fused in one way.
 
     :param neighbours: who is in reach.
+    :cvar gossip: of the policies of these subjects.
+    :ivar used: whether any subject is fused so.
     :ivar round_ticks: between two rounds.
     """
+
+    gossip: ClassVar[Gossip]
 
     def __init__(
         self,
@@ -74,6 +79,7 @@ class FusedSubjects(Generic[WorkT]):
         self._random = random
         self._works: dict[str, WorkT] = {}
         self._now = 0
+        self.used = any(policy.gossip is self.gossip for policy in config.policies)
         self.round_ticks = hello_ticks(config, config.belief_resend_ns)
 
     def pass_time(self, ticks: int) -> None:
@@ -87,6 +93,10 @@ class FusedSubjects(Generic[WorkT]):
         if not self._works:
             return 2**62
         return min([each.protocol.idle_ticks() for each in self._works.values()])
+
+    def step(self, now_ns: int) -> list[str]:
+        """Put in what this robot believes now; returns the subjects about which more is known."""
+        raise NotImplementedError
 
     def take_effects(self) -> list[Effects | None]:
         """Return what is to be sent now."""

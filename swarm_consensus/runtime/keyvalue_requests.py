@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import get_args
 
-from swarm_consensus.decision.replicated import EXPIRED, Applied
+from swarm_consensus.decision.replicated import EXPIRED
 from swarm_consensus.decision.types import Status, TransactionCommand, keyvalue_command
 from swarm_consensus.protocols.keyvalue import (
     RESERVED_PREFIX,
@@ -103,7 +104,6 @@ class KeyValueRequests(Feature):
         self._state = core.state
         self._request_ids = core.request_ids
         self._proposals = core.proposals
-        self._changed: list[Event] = []
         self._watches = Watches(self._state.index + 1)
         self._ranges: dict[str, _Range] = {}
 
@@ -117,7 +117,7 @@ class KeyValueRequests(Feature):
         """Take a request in, or answer it at once."""
         # By far the most.
         if isinstance(request, KeyValueRequest):
-            reason = self._refusal_reason(request)
+            reason = self._key_refusal(request.operation, own=request.key < 0)
             self._proposals.request(KEY_VALUE, request, now_ns, outputs, reason)
         elif isinstance(request, TransactionRequest):
             reasons = map(self._key_refusal, request.operation.operations)
@@ -132,11 +132,6 @@ class KeyValueRequests(Feature):
             self._tell(outputs)
         else:
             self._watches.cancel(request.key)
-
-    def _refusal_reason(self, request: KeyValueRequest) -> str:
-        if request.key >= 0 or isinstance(request.operation, Put):
-            return self._key_refusal(request.operation, own=request.key < 0)
-        return ''
 
     def _key_refusal(self, operation: Operation | KeyOperation, own: bool = False) -> str:
         """Return why users may not do this to a key; `own`: the package itself does it."""
@@ -195,11 +190,6 @@ class KeyValueRequests(Feature):
         """Return whether there are leases."""
         return len(self._state.keyvalue.leases) > 0
 
-    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Keep the changes of keys that an entry of the log made, for the watches."""
-        if applied.events:
-            self._changed += applied.events
-
     def read_confirmed(self, request_id: str, index: int) -> None:
         """Note that a range may be answered once `index` is applied."""
         if request_id in self._ranges:
@@ -213,10 +203,9 @@ class KeyValueRequests(Feature):
         if waiting is not None:
             outputs.append(RangeResponse(waiting.request.key, status, reason, 0))
 
-    def caught_up(self, outputs: list[Output]) -> None:
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the ranges for which enough is applied now, and tell the watches."""
-        if self._changed:
-            changed, self._changed = self._changed, []
+        if changed:
             outputs.extend(
                 self._watches.happened(
                     [event for event in changed if not event.key.startswith(RESERVED_PREFIX)]

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 import hashlib
 from typing import get_args
 
-from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.decision.replicated import Applied, Outcome
 from swarm_consensus.missions import Interpreter, MissionCode, NonDeterminismError
 from swarm_consensus.protocols.missions import (
     ActivityState,
@@ -115,6 +115,7 @@ class MissionFeature(Feature):
         # Missions of which this robot is the worker, or for which it has something to do.
         self._mine: set[str] = set()
         self._replayed = 0
+        self.dormant = not state.missions.used
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while something is unfinished, else when the lease is to be kept alive."""
@@ -153,8 +154,13 @@ class MissionFeature(Feature):
         """Return whether a mission waits for a time."""
         return self._state.missions.timers.any
 
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Wake up with the first mission."""
+        self.dormant = not self._state.missions.used
+
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Note that the state came by a snapshot."""
+        self.dormant = not self._state.missions.used
         self._requests.installed(outputs)
         # What has ended meanwhile, or was forgotten, nobody else tells of.
         for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:

@@ -7,15 +7,16 @@ The order is that of protocols/raft/effects.py. Nothing of the log happens while
 from __future__ import annotations
 
 from collections.abc import Sequence
-from contextlib import suppress
 
-from swarm_consensus.decision.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.decision.replicated import Applied, ReplicatedState
 from swarm_consensus.decision.types import (
     AnyCommand,
     Decision,
+    KeyValueCommand,
     Status,
     TimeCommand,
 )
+from swarm_consensus.protocols.keyvalue import Event, Result
 from swarm_consensus.protocols.raft import (
     Effects,
     Entry,
@@ -185,8 +186,8 @@ class RaftDriver:
                 self._sender.send()
             if effects.install is not None:
                 self._install(effects.install, now_ns, outputs)
-            if effects.committed:
-                self._apply_all(effects.committed, now_ns, outputs)
+            committed = effects.committed
+            changed = self._apply_all(committed, now_ns, outputs) if committed else ()
             if self.outdated:
                 return
             for read in effects.reads:
@@ -198,7 +199,7 @@ class RaftDriver:
             for transfer in effects.transfers:
                 self._transfers.ended(transfer, outputs)
             for note in self._caught_up:
-                note(outputs)
+                note(changed, outputs)
 
     def _read_ended(self, read: ReadResult, outputs: list[Output]) -> None:
         """Tell those who wait for a read of the log, whoever it is."""
@@ -255,10 +256,8 @@ class RaftDriver:
         if self._state.index:
             state.restore(self._state.image())
         for entry in entries:
-            command = None
-            if entry.kind is _COMMAND:
-                with suppress(MalformedError):
-                    command = self._read(entry, state.format)
+            # What is unreadable is told of when it is applied.
+            command = self._read(entry, state.format, []) if entry.kind is _COMMAND else None
             state.apply(entry.index, entry.term, entry.data, command)
         return continues(data, state)
 
@@ -266,29 +265,36 @@ class RaftDriver:
 
     def _apply_all(
         self, entries: Sequence[Entry], now_ns: int, outputs: list[Output]
-    ) -> None:
-        """Apply entries, and take the snapshots that are due between them."""
+    ) -> list[Event]:
+        """Apply entries, and take the snapshots that are due; returns the changes of keys."""
         # At the same entries on all robots: a robot that is sent one can then go on with the
         # pieces of another leader.
         every, bytes_max = self._config.snapshot_entries, self._config.snapshot_log_bytes
+        state, known = self._state, self._commands
+        changed: list[Event] = []
         for entry in entries:
-            self._applied_bytes += len(entry.data)
-            self._apply(entry, now_ns, outputs)
+            data, in_force = entry.data, state.format
+            self._applied_bytes += len(data)
+            command = None
+            if entry.kind is _COMMAND:
+                command = (known and known.get(data)) or self._read(entry, in_force, outputs)
+            applied = state.apply(entry.index, entry.term, data, command)
+            if applied is not None:
+                changed += applied.events
+                self._tell(entry, applied, now_ns, outputs)
+            if state.format != in_force:
+                self.outdated = self._formats.outdated
             if self.outdated:
                 break
             if entry.index % every == 0 or self._applied_bytes >= bytes_max:
                 self._take_snapshot(outputs)
+        return changed
 
-    def _apply(self, entry: Entry, now_ns: int, outputs: list[Output]) -> None:
-        command = self._command(entry, outputs)
-        applied = self._state.apply(entry.index, entry.term, entry.data, command)
-        if applied is None:
-            return
+    def _tell(self, entry: Entry, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Tell those who wait for an entry, and the features, what it did."""
         request_id, outcome = applied.request_id, applied.outcome
         if request_id in self._under_way:
             self._raft.settle(request_id, entry.index, entry.term)
-        if applied.events and applied.events[0].key == FORMAT_KEY:
-            self.outdated = self._formats.outdated
         if outcome is not None:
             if applied.fresh and isinstance(outcome, Decision):
                 self._decided(outcome, now_ns, outputs)
@@ -299,8 +305,9 @@ class RaftDriver:
         elif applied.fresh:
             # It has moved committed time.
             self._lease_clock.applied(request_id, entry.index, entry.term)
-        for note in self._applied:
-            note(applied, now_ns, outputs)
+        if not isinstance(outcome, Result):
+            for note in self._applied:
+                note(applied, now_ns, outputs)
 
     def _decided(self, decision: Decision, now_ns: int, outputs: list[Output]) -> None:
         """Tell of a decision from the log, with the latency as seen here."""
@@ -308,31 +315,23 @@ class RaftDriver:
         outputs.append(DecisionMade(decision))
         self._requests.decided(decision, outputs)
 
-    def _command(self, entry: Entry, outputs: list[Output]) -> AnyCommand | None:
-        if entry.kind is not _COMMAND:
-            return None
-        if self._commands:
-            known = self._commands.get(entry.data)
-            if known is not None:
-                return known
-        try:
-            return self._read(entry, self._state.format)
-        except MalformedError as error:
-            # A broken leader wrote it: every robot, of whatever release, passes over it alike.
-            outputs.append(Notice(f'log entry {entry.index} is unreadable: {error}', warning=True))
-            return None
-
-    def _read(self, entry: Entry, in_force: int) -> AnyCommand:
+    def _read(self, entry: Entry, in_force: int, outputs: list[Output]) -> AnyCommand | None:
         """
-        Return the command of an entry.
+        Return the command of an entry; None: there is none that all robots read alike.
 
         :param in_force: the newest format that may be used.
-        :raises MalformedError: there is none that all robots read alike.
         """
-        command = self._codec.decode(entry.data)
-        if format_of(command) <= in_force:
-            return command
-        raise MalformedError(f'{type(command).__name__} is of a format that is not in force')
+        try:
+            command = self._codec.decode(entry.data)
+        except MalformedError as error:
+            reason = str(error)
+        else:
+            if isinstance(command, KeyValueCommand) or format_of(command) <= in_force:
+                return command
+            reason = f'{type(command).__name__} is of a format that is not in force'
+        # A broken leader wrote it: every robot, of whatever release, passes over it alike.
+        outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
+        return None
 
     def _proposal_ended(
         self, result: ProposalResult, now_ns: int, outputs: list[Output]

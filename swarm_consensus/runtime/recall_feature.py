@@ -56,6 +56,7 @@ class RecallFeature(Feature):
     )
     messages = MESSAGE_TYPES
     needs_disk = False
+    dormant = True
 
     def __init__(self, core: Core) -> None:
         config = core.config
@@ -80,6 +81,7 @@ class RecallFeature(Feature):
         outputs: list[Output],
     ) -> None:
         """Ask all robots, or take in what this one remembers."""
+        self.dormant = False
         if isinstance(request, MemorySearched):
             self.team.searched(request.asker or self._robot, request.reply)
         elif isinstance(request, MemoryFetched):
@@ -121,6 +123,7 @@ class RecallFeature(Feature):
         outputs: list[Output],
     ) -> None:
         """Take a message of another robot in."""
+        self.dormant = False
         if isinstance(message, RecallQuestion) and not self._has_memory:
             self._sender.offer(RecallReply(message.number, False, ()), (receipt.sender,))
             return

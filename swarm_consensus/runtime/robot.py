@@ -330,7 +330,8 @@ class RobotRuntime:
         self._sender.send()
         if ticked:
             for feature in self._expiring:
-                feature.expire(now_ns, outputs)
+                if not feature.dormant:
+                    feature.expire(now_ns, outputs)
         self._reporter.report(outputs, now_ns, ticked)
         return outputs
 
@@ -338,6 +339,8 @@ class RobotRuntime:
         """Let each feature do what is due; again after what it proposed is carried out."""
         proposals = self._proposals
         for feature in self._stepping:
+            if feature.dormant:
+                continue
             made, rounds = proposals.made, 1
             feature.step(ticked, now_ns, outputs)
             while proposals.made != made:
@@ -360,10 +363,9 @@ class RobotRuntime:
         """Return when something is due next, unless an input comes."""
         self._planned_ticks = self._idle_ticks(now_ns)
         wake_ns = self._origin_ns + (self._ticks_done + self._planned_ticks) * self._config.tick_ns
-        if self._agreed.due_ns is not None:
-            wake_ns = min(wake_ns, self._agreed.due_ns)
-        if self._sender.due_ns is not None:
-            wake_ns = min(wake_ns, self._sender.due_ns)
+        for due_ns in (self._agreed.due_ns, self._sender.due_ns):
+            if due_ns is not None and due_ns < wake_ns:
+                wake_ns = due_ns
         return wake_ns
 
     def _idle_ticks(self, now_ns: int) -> int:
@@ -372,8 +374,7 @@ class RobotRuntime:
             return 1
         ticks = self._swim.idle_ticks
         for feature in self._waking:
-            due = feature.idle_ticks(now_ns)
-            if due < ticks:
+            if not feature.dormant and (due := feature.idle_ticks(now_ns)) < ticks:
                 ticks = due
                 if ticks <= 1:
                     return 1
@@ -422,9 +423,11 @@ class RobotRuntime:
         if self._members.probing:
             return True
         self._swim.pass_time(passed, self._planned_ticks)
-        self._work.pass_time(passed, self._planned_ticks + self._config.heartbeat_ticks)
+        ticks_max = self._planned_ticks + self._config.heartbeat_ticks
+        self._work.pass_time(passed, ticks_max)
         for feature in self._timed:
-            feature.pass_time(passed, self._planned_ticks + self._config.heartbeat_ticks)
+            if not feature.dormant:
+                feature.pass_time(passed, ticks_max)
         # Unless it goes to sleep now.
         self._planned_ticks = 1
         return True
@@ -450,10 +453,10 @@ class RobotRuntime:
                 if no_evidence is not None:
                     self._sender.offer(no_evidence)
             for feature in self._on_ticks:
-                feature.on_tick(now_ns, outputs)
+                if not feature.dormant:
+                    feature.on_tick(now_ns, outputs)
             if self._raft.role is Role.LEADER:
-                membership = self._raft.status().membership
-                request = self._formats.proposal(membership, self._members, now_ns)
+                request = self._formats.proposal(self._raft.membership, self._members, now_ns)
                 if request is not None:
                     self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 

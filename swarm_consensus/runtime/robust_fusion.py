@@ -66,11 +66,9 @@ class _Estimate:
 
 
 class RobustFusion(FusedSubjects[_Estimate]):
-    """
-    The robust estimates of one robot, by subject; parameters as in `FusedSubjects`.
+    """The robust estimates of one robot, by subject; parameters as in `FusedSubjects`."""
 
-    :ivar used: whether any subject is fused so.
-    """
+    gossip = Gossip.ROBUST
 
     def __init__(
         self,
@@ -81,7 +79,6 @@ class RobustFusion(FusedSubjects[_Estimate]):
         random: Random,
     ) -> None:
         super().__init__(config, incarnation, deciding, neighbours, random)
-        self.used = any(policy.gossip is Gossip.ROBUST for policy in config.policies)
         # Masks of whom others hear, as they say; and what was last said of this robot.
         self._hears: dict[str, int] = {}
         self._said = b''
@@ -106,7 +103,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
     def hearing(self) -> Item | None:
         """Return what is to be told of whom this robot hears, where that has changed."""
         mask = self._neighbours.mask()
-        if not self.used or mask == self._said or self._now - self._said_at < self.round_ticks:
+        if mask == self._said or self._now - self._said_at < self.round_ticks:
             return None
         self._said, self._said_at = mask, self._now
         self._sequence += 1
@@ -153,8 +150,6 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
     def step(self, now_ns: int) -> list[str]:
         """Put in what this robot believes now; returns the subjects about which more is known."""
-        if not self.used:
-            return []
         for subject in [each for each in self._works if each not in self._deciding.open]:
             del self._works[subject]
             self._deciding.give(subject, None, now_ns)

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from swarm_consensus.decision.replicated import Outcome
 from swarm_consensus.decision.types import Command, Decision, Level, Status, no_answer
+from swarm_consensus.protocols.keyvalue import Event
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.admission import Admission
 from swarm_consensus.runtime.agreed_subjects import AgreedSubjects
@@ -329,7 +330,7 @@ class SubjectRequests(Feature):
         """Answer a read that could not be confirmed."""
         self._requests.read_failed(request_id, status, reason, outputs)
 
-    def caught_up(self, outputs: list[Output]) -> None:
+    def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Answer the reads for which enough is applied now."""
         self._requests.applied(self._state.index, self.answer_read, outputs)
 

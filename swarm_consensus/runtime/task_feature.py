@@ -68,6 +68,7 @@ class TaskFeature(Feature):
     requests = get_args(TaskInput)
     requests_at_boot = (DrainRequest,)
     messages = MESSAGE_TYPES
+    dormant = True
 
     def __init__(self, core: Core) -> None:
         self._config = config = core.config
@@ -100,8 +101,6 @@ class TaskFeature(Feature):
         # Committed time, and when this robot saw it.
         self._time_ms = state.keyvalue.leases.time_ms
         self._time_seen_ns = 0
-        # Whether this robot has to do with tasks at all: it costs nothing where nobody does.
-        self._used = False
         self._guest_told = False
         self._take_over_book([])
 
@@ -119,7 +118,7 @@ class TaskFeature(Feature):
                 reason = self._log_members.guest_reason
                 outputs.append(Notice(f'it is given no tasks: {reason}', warning=True))
             return
-        self._used = True
+        self.dormant = False
         if isinstance(request, TaskRequest):
             self._change(request, now_ns, outputs)
         elif isinstance(request, TasksRequest):
@@ -186,7 +185,7 @@ class TaskFeature(Feature):
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
         """Take a message of another robot's bidder in."""
-        self._used = True
+        self.dormant = False
         self.bidder.receive(receipt.sender, message)
 
     # -- the log ----------------------------------------------------------------------------------
@@ -215,7 +214,7 @@ class TaskFeature(Feature):
     def _take_over_book(self, outputs: list[Output]) -> None:
         """Compare all that is known here with the book."""
         live = self._state.tasks.live
-        if not live and not self._used:
+        if not live and self.dormant:
             return
         known = [*self.bidder.tasks, *self._work.held]
         known = [name for name in known if name not in self._searches.tasks]
@@ -236,7 +235,7 @@ class TaskFeature(Feature):
 
         :param tell: whether this is news to whoever hears of tasks.
         """
-        self._used = True
+        self.dormant = False
         opened: dict[str, Task] = {}
         closed: dict[str, None] = {}
         own: list[str] = []
@@ -285,8 +284,6 @@ class TaskFeature(Feature):
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while this robot has a task or is about to; on duty it looks now and then."""
-        if not self._used:
-            return NEVER
         departing = self._departing_ns is not None and not self._handed_back
         if self._work.held or self._duty.leaving or departing:
             return 1
@@ -300,14 +297,13 @@ class TaskFeature(Feature):
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Let ticks pass."""
-        if self._used:
-            self.bidder.pass_time(ticks)
+        self.bidder.pass_time(ticks)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Stop in time, and do all that is due, unless the log stands still."""
         if self._work.held or self._departing_ns is not None:
             self._watch_duty(now_ns, outputs)
-        if self._used and not self._log_held():
+        if not self._log_held():
             self._carry_out(ticked, now_ns, outputs)
 
     def _watch_duty(self, now_ns: int, outputs: list[Output]) -> None:

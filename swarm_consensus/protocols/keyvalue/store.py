@@ -17,6 +17,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     VALUE_BYTES_MAX,
     Check,
     Delete,
+    Expected,
     Grant,
     Item,
     KeepAlive,
@@ -42,6 +43,7 @@ _MANY = Bounds(length_max=KEYS_MAX)
 # To look a member up in its Enum takes as long as the rest of the line, and most commands are puts.
 _DONE = ResultStatus.DONE
 _PUT = EventKind.PUT
+_WHATEVER = Expected()
 
 # key, value, version, created index, modified index, lease
 ItemRow = tuple[Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX)], bytes, int, int, int, int]
@@ -207,7 +209,7 @@ class KeyValueStore:
         before = self._items.get(put.key)
         if not _fits(put):
             return _stands(ResultStatus.INVALID, index, before)
-        if not put.expected.met_by(before):
+        if put.expected != _WHATEVER and not put.expected.met_by(before):
             return _stands(ResultStatus.CONFLICT, index, before)
         if put.lease and put.lease not in self.leases:
             return _stands(ResultStatus.LEASE_NOT_FOUND, index, before)
