@@ -3,21 +3,19 @@ Activities of missions on virtual time: each in a thread, of which never more th
 
 An activity is an ordinary function that may wait. The world hands it the turn and goes on only when
 it has ended or waits; what it waits for is virtual time. So a run with activities is as much the
-matter of its seed as one without. The context is that of `nodes/mission_activities.py`.
+matter of its seed as one without.
 """
 
 from __future__ import annotations
 
 import threading
-from typing import Any
 
-from swarm_consensus.missions import MissionError, Registry
-from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.protocols.missions.operations import EndKind
+from swarm_consensus.missions import Registry
+from swarm_consensus.runtime.activity_context import ActivityContext
 from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.mission_events import (
     ActivityEnded,
-    ActivityHeartbeat,
     ActivityJob,
     ActivityKey,
     ActivityStop,
@@ -25,34 +23,14 @@ from swarm_consensus.runtime.mission_events import (
 from swarm_consensus.simulation.world import World
 
 
-class ActivityCancelled(Exception):  # noqa: N818 -- as the one of the nodes
-    """The activity ends because it was asked to."""
+class VirtualActivity(ActivityContext):
+    """One attempt that runs on virtual time."""
 
-
-class VirtualActivity:
-    """
-    One attempt that runs, and what it knows of itself: the context of its function.
-
-    :ivar mission: that it is done for.
-    :ivar robot: that does it.
-    :ivar attempt: which attempt this is, from 1.
-    :ivar token: the same for all attempts.
-    :ivar repeated: of an earlier attempt nobody knows how far it came.
-    :ivar details: what the last sign of life of an earlier attempt said; None: nothing.
-    """
-
-    def __init__(self, world: World, robot: str, job: ActivityJob, function: Any) -> None:
-        self.mission = job.attempt.mission
-        self.attempt = job.attempt.attempt
-        self.token = job.token
-        self.repeated = job.repeated
-        self.details = unpack(job.beat, 'the details') if job.beat else None
+    def __init__(self, world: World, robot: str, job: ActivityJob, registry: Registry) -> None:
+        super().__init__(job, self._put_soon, robot)
         self.gone = False
         self._world = world
-        self.robot = robot
-        self._job = job
-        self._function = function
-        self._reason: str | None = None
+        self._registry = registry
         self._wakes_ns = -1
         self._ended: ActivityEnded | None = None
         self._turn = threading.Semaphore(0)
@@ -60,35 +38,21 @@ class VirtualActivity:
         # A daemon: a run that ends amid an activity leaves it where it waits.
         self._thread = threading.Thread(target=self._run, name=job.name, daemon=True)
 
-    @property
-    def cancelled(self) -> bool:
-        """Whether it is asked to end."""
-        return self._reason is not None
-
     def wait(self, seconds: float) -> None:
         """
         Let virtual time pass, unless it is asked to end.
 
         :raises ActivityCancelled: it is.
         """
-        if self._reason is None:
+        if not self.cancelled:
             self._wakes_ns = self._world.now_ns + max(0, int(seconds * SECOND))
             self._world.at(self._wakes_ns, self._wake)
             self._back.release()
             self._turn.acquire()
-        if self._reason is not None:
-            raise ActivityCancelled(self._reason)
+        super().wait(0)
 
-    def heartbeat(self, details: object = None) -> None:
-        """
-        Give a sign of life, with how far it is; the next attempt is told.
-
-        :raises ActivityCancelled: it is asked to end.
-        """
-        if self._reason is not None:
-            raise ActivityCancelled(self._reason)
-        beat = ActivityHeartbeat(self._job.attempt, pack(details, 'the details'))
-        self._world.at(self._world.now_ns, lambda: self._put(beat))
+    def _put_soon(self, item: Input) -> None:
+        self._world.at(self._world.now_ns, lambda: self._world.put(self.robot, item))
 
     # -- in the thread of the world ---------------------------------------------------------------
 
@@ -99,12 +63,12 @@ class VirtualActivity:
 
     def stop(self, reason: str) -> None:
         """Ask it to end; it hears of it at once."""
-        if self._reason is None and not self.gone:
-            self._reason = reason
+        if not self.cancelled and not self.gone:
+            super().stop(reason)
             self._hand_over()
 
     def _wake(self) -> None:
-        if not self.gone and self._reason is None and self._world.now_ns >= self._wakes_ns:
+        if not self.gone and not self.cancelled and self._world.now_ns >= self._wakes_ns:
             self._hand_over()
 
     def _hand_over(self) -> None:
@@ -112,32 +76,14 @@ class VirtualActivity:
         self._back.acquire()
         if self._ended is not None:
             self.gone = True
-            self._put(self._ended)
-
-    def _put(self, item: ActivityHeartbeat | ActivityEnded) -> None:
-        self._world.put(self.robot, item)
+            self._world.put(self.robot, self._ended)
 
     # -- in its own -------------------------------------------------------------------------------
 
     def _run(self) -> None:
         self._turn.acquire()
-        self._ended = self._outcome()
+        self._ended = self.run(self._registry)
         self._back.release()
-
-    def _outcome(self) -> ActivityEnded:
-        job = self._job
-        try:
-            result = self._function(self, unpack(job.input, 'the input'))
-            data = pack(result, f"the result of '{job.name}'")
-            return ActivityEnded(job.attempt, EndKind.COMPLETED, data)
-        except ActivityCancelled as error:
-            return ActivityEnded(
-                job.attempt, EndKind.CANCELLED, kind='Cancelled', message=str(error)
-            )
-        # The activity is the user's: whatever it raises is its failure, and is in the history.
-        except BaseException as error:  # noqa: BLE001
-            kind = error.kind if isinstance(error, MissionError) else type(error).__name__
-            return ActivityEnded(job.attempt, EndKind.FAILED, kind=kind, message=str(error))
 
 
 class VirtualActivities:
@@ -171,7 +117,6 @@ class VirtualActivities:
             if running is not None:
                 running.stop(output.reason)
             return
-        function = self._registry.activity(output.name)
-        activity = VirtualActivity(self._world, self._robot, output, function)
+        activity = VirtualActivity(self._world, self._robot, output, self._registry)
         self._running[output.attempt] = activity
         activity.begin()

@@ -9,6 +9,7 @@ import pytest
 
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.missions import Delivery, Mission, Registry
+from swarm_consensus.nodes.mission_activities import OutcomeUnknown
 from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionStatus
@@ -177,3 +178,20 @@ def test_an_activity_that_fails_is_begun_again_and_its_error_is_told() -> None:
     swarm.run(15.0)
     assert calls == [1, 2, 3]
     assert 'hall' in str(told.rows[-1])
+
+
+def test_an_activity_that_cannot_know_how_far_it_came_is_repeated_as_on_a_robot() -> None:
+    attempts: list[tuple[bool, object]] = []
+
+    def look(context: Any, room: Any) -> object:
+        attempts.append((context.repeated, context.details))
+        if context.attempt == 1:
+            context.beat('at the door')
+            context.wait(2.0)
+            raise OutcomeUnknown('the camera does not answer')
+        return room
+
+    swarm = InProcessSwarm(missions(look))
+    Told(swarm, swarm.run_until_led(), ['hall'])
+    swarm.run(8.0)
+    assert attempts == [(False, None), (True, 'at the door')]
