@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 import hashlib
 
-from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Persist
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.storage import Storage, StorageFull
-from swarm_consensus.storage.port import Recovered
+from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 from swarm_consensus.transport.frame import Frame
 
 HASH_BYTES = 8
@@ -78,48 +76,17 @@ class TapedTransport:
         self._transport.send(frames)
 
 
-class TapedStorage:
+class TapedStorage(StorageWrapper):
     """A storage whose refusals are written down."""
 
     def __init__(self, storage: Storage, tape: Tape) -> None:
-        self._storage = storage
+        super().__init__(storage)
         self._tape = tape
 
-    @property
-    def last_boot(self) -> int:
-        """See the port; before a recording begins."""
-        return self._storage.last_boot
-
-    def boot(self, now_ms: int) -> int:
-        """See the port; before a recording begins."""
-        return self._storage.boot(now_ms)
-
-    def load(self) -> Recovered:
-        """See the port; before a recording begins."""
-        return self._storage.load()
-
-    def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
-        """See the port."""
+    def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
         self._tape.writes += 1
         try:
-            self._storage.write(persist, records)
+            write(*arguments)
         except StorageFull:
             self._tape.full.append(self._tape.writes - 1)
             raise
-
-    def note_committed(self, index: int) -> None:
-        """See the port."""
-        self._storage.note_committed(index)
-
-    def write_records(self, records: Sequence[Record]) -> None:
-        """See the port."""
-        self._tape.writes += 1
-        try:
-            self._storage.write_records(records)
-        except StorageFull:
-            self._tape.full.append(self._tape.writes - 1)
-            raise
-
-    def close(self) -> None:
-        """See the port."""
-        self._storage.close()

@@ -11,27 +11,22 @@ write is done. Meanwhile the first thread touches nothing, and the second does o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 import threading
-from typing import TypeVarTuple
 
-from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Persist
 from swarm_consensus.storage import Storage
-from swarm_consensus.storage.port import Recovered
-
-Arguments = TypeVarTuple('Arguments')
+from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 
 
-class AttendedStorage:
+class AttendedStorage(StorageWrapper):
     """
-    A storage that lets another thread do something while it writes: the port `Storage`.
+    A storage that lets another thread do something while it writes.
 
     :ivar writing: set when a write begins; whoever waits for it clears it.
     """
 
     def __init__(self, storage: Storage) -> None:
-        self._storage = storage
+        super().__init__(storage)
         self._turn = threading.Lock()
         self._write = 0
         self._under_way = False
@@ -50,7 +45,7 @@ class AttendedStorage:
             act()
             return True
 
-    def _attended(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
+    def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
         self._write += 1
         self._under_way = True
         if not self.writing.is_set():
@@ -60,32 +55,3 @@ class AttendedStorage:
         finally:
             with self._turn:
                 self._under_way = False
-
-    @property
-    def last_boot(self) -> int:
-        """See the port."""
-        return self._storage.last_boot
-
-    def boot(self, now_ms: int) -> int:
-        """See the port."""
-        return self._storage.boot(now_ms)
-
-    def load(self) -> Recovered:
-        """See the port."""
-        return self._storage.load()
-
-    def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
-        """See the port."""
-        self._attended(self._storage.write, persist, records)
-
-    def write_records(self, records: Sequence[Record]) -> None:
-        """See the port."""
-        self._attended(self._storage.write_records, records)
-
-    def note_committed(self, index: int) -> None:
-        """See the port."""
-        self._storage.note_committed(index)
-
-    def close(self) -> None:
-        """See the port."""
-        self._storage.close()
