@@ -7,39 +7,22 @@ with equal hashes were the same to the last byte.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Sequence
-import hashlib
 
 from swarm_consensus.protocols.raft import Persist, Restored
 from swarm_consensus.runtime.events import Output, StatusReport
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.observer import Observer
+from swarm_consensus.simulation.trace_lines import TraceLines
 from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.frame import Frame
 
 _EXPANDER = Expander()
 
-TEXT_CHARACTERS_MAX = 180
 
-
-class Trace(Observer):
-    """
-    The trace of one run.
-
-    :param lines_max: how many of the last lines are kept; 0: none, which is faster.
-    """
-
-    def __init__(self, lines_max: int = 0) -> None:
-        self.lines: deque[str] = deque(maxlen=lines_max)
-        self._hash = hashlib.blake2b(digest_size=16)
-        self._verbose = lines_max > 0
-
-    @property
-    def digest(self) -> str:
-        """Return the hash over all that has happened so far, as hex digits."""
-        return self._hash.hexdigest()
+class Trace(TraceLines, Observer):
+    """The trace of one run of robots."""
 
     def booted(
         self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
@@ -86,6 +69,4 @@ class Trace(Observer):
             self._line(now_ns, robot, text)
 
     def _line(self, now_ns: int, robot: str, text: str) -> None:
-        if len(text) > TEXT_CHARACTERS_MAX:
-            text = text[:TEXT_CHARACTERS_MAX] + ' ...'
-        self.lines.append(f'{now_ns / 1e6:10.3f} ms  {robot or "*":3} {text}')
+        self._keep(f'{now_ns / 1e6:10.3f} ms  {robot or "*":3}', text)

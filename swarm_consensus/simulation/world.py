@@ -10,6 +10,7 @@ slow, what the robot sends behind a write leaves as much later, and what comes f
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 import heapq
 from random import Random
 from typing import Any
@@ -271,7 +272,7 @@ class World:
                 if robot == sender or self._is_spared(header.to, host.config.robot):
                     continue
                 for delay_ns in delays(sender, robot, now_ns):
-                    self.at(now_ns + delay_ns, _Delivery(self, host, arrival))
+                    self.at(now_ns + delay_ns, partial(self._step, host, [arrival]))
 
     def _is_spared(self, to: str, robot: str) -> bool:
         """Return whether a robot need not be given a frame that is for another one."""
@@ -290,15 +291,15 @@ class World:
                     waiting = host.arriving.get(ends_ns)
                     if waiting is None:
                         host.arriving[ends_ns] = [arrival]
-                        self.at(ends_ns, _Slot(self, host, ends_ns))
+                        self.at(ends_ns, partial(self._end_slot, host, ends_ns))
                     else:
                         waiting.append(arrival)
 
-    def deliver(self, host: Host, arrivals: list[Input]) -> None:
-        """Let frames arrive together."""
-        self._step(host, arrivals)
+    def _end_slot(self, host: Host, ends_ns: int) -> None:
+        """Let the frames of a slot arrive together."""
+        self._step(host, host.arriving.pop(ends_ns))
 
-    def wake(self, host: Host, time_ns: int) -> None:
+    def _wake(self, host: Host, time_ns: int) -> None:
         """Let a robot do what is due by time alone, if this wake-up was not replaced."""
         if host.planned_ns != time_ns or host.runtime is None:
             return
@@ -319,7 +320,7 @@ class World:
 
     def _plan(self, host: Host) -> None:
         host.planned_ns = host.due_ns
-        self.at(host.due_ns, _Waking(self, host, host.due_ns))
+        self.at(host.due_ns, partial(self._wake, host, host.due_ns))
 
     def _step(self, host: Host, inputs: list[Input]) -> None:
         runtime = host.runtime
@@ -367,45 +368,3 @@ class World:
                 self._step(host, waiting)
 
         self.at(min(self.now_ns + heartbeat_ns, host.writes_until_ns), go_on)
-
-
-class _Delivery:
-    """A frame on its way; a class, because a closure for every frame costs twice the memory."""
-
-    __slots__ = ('_arrival', '_host', '_world')
-
-    def __init__(self, world: World, host: Host, arrival: FrameArrived) -> None:
-        self._world = world
-        self._host = host
-        self._arrival = arrival
-
-    def __call__(self) -> None:
-        self._world.deliver(self._host, [self._arrival])
-
-
-class _Slot:
-    """The end of a slot in which frames arrive at a robot."""
-
-    __slots__ = ('_ends_ns', '_host', '_world')
-
-    def __init__(self, world: World, host: Host, ends_ns: int) -> None:
-        self._world = world
-        self._host = host
-        self._ends_ns = ends_ns
-
-    def __call__(self) -> None:
-        self._world.deliver(self._host, self._host.arriving.pop(self._ends_ns))
-
-
-class _Waking:
-    """A robot's wake-up."""
-
-    __slots__ = ('_host', '_time_ns', '_world')
-
-    def __init__(self, world: World, host: Host, time_ns: int) -> None:
-        self._world = world
-        self._host = host
-        self._time_ns = time_ns
-
-    def __call__(self) -> None:
-        self._world.wake(self._host, self._time_ns)

@@ -7,31 +7,13 @@ same to the last byte.
 
 from __future__ import annotations
 
-from collections import deque
-import hashlib
-
 from swarm_consensus.protocols.agreement.messages import InstanceMessage
 from swarm_consensus.simulation.adversary.styles import Flight
+from swarm_consensus.simulation.trace_lines import TraceLines
 
-TEXT_CHARACTERS_MAX = 180
 
-
-class Trace:
-    """
-    The trace of one run.
-
-    :param lines_max: how many of the last lines are kept; 0: none, which is faster.
-    """
-
-    def __init__(self, lines_max: int = 0) -> None:
-        self.lines: deque[str] = deque(maxlen=lines_max)
-        self._hash = hashlib.blake2b(digest_size=16)
-        self._verbose = lines_max > 0
-
-    @property
-    def digest(self) -> str:
-        """Return the hash over all that has happened so far, as hex digits."""
-        return self._hash.hexdigest()
+class Trace(TraceLines):
+    """The trace of one run of the agreement."""
 
     def sent(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
         """Take in what leaves a robot."""
@@ -53,6 +35,4 @@ class Trace:
             self._line(step, text)
 
     def _line(self, step: int, text: str) -> None:
-        if len(text) > TEXT_CHARACTERS_MAX:
-            text = text[:TEXT_CHARACTERS_MAX] + ' ...'
-        self.lines.append(f'step {step:6} {text}')
+        self._keep(f'step {step:6}', text)
