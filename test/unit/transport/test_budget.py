@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from itertools import accumulate
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
@@ -152,7 +152,6 @@ def test_the_bucket_says_to_the_nanosecond_when_it_will_do(
     ),
     st.sampled_from([0, 2_000_000, SECOND]),
 )
-@settings(deadline=None)
 def test_whatever_is_offered_the_budget_holds_and_every_message_is_accounted_for(
     rate: int, history: list[Any], linger_ns: int
 ) -> None:

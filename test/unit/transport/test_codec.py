@@ -11,7 +11,7 @@ import random
 import tracemalloc
 from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 import msgspec
 import pytest
@@ -114,7 +114,7 @@ def instances(cls: Any) -> st.SearchStrategy[Any]:
 
 messages = st.one_of(*(instances(cls) for cls in TYPES.values()))
 receivers = st.lists(st.sampled_from(['robot_1', 'robot_2', 'robot_3']), max_size=3).map(tuple)
-relaxed = settings(max_examples=300, suppress_health_check=[HealthCheck.too_slow], deadline=None)
+relaxed = settings(max_examples=300)
 
 
 def check_hostile(data: bytes) -> None:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 import random
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
@@ -218,7 +218,6 @@ batches = st.one_of(
 
 
 @given(st.lists(st.tuples(headers, batches), max_size=40))
-@settings(deadline=None)
 def test_whatever_comes_the_counters_add_up(frames: list[tuple[FrameHeader, bytes]]) -> None:
     g = guard()
     own = 0

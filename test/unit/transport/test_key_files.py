@@ -281,7 +281,7 @@ def test_garbage_is_an_error_of_its_file(folder: Path, name: str, garbage: bytes
 
 
 @given(st.integers(0, 3000), st.integers(1, 255))
-@settings(deadline=None, max_examples=150)
+@settings(max_examples=150)
 def test_a_byte_that_was_damaged_never_changes_a_key(
     tmp_path_factory: pytest.TempPathFactory, at: int, flip: int
 ) -> None:

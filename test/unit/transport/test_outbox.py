@@ -7,7 +7,7 @@ from pathlib import Path
 import re
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
@@ -176,7 +176,6 @@ offers = st.tuples(
 
 
 @given(st.lists(offers, max_size=80))
-@settings(deadline=None)
 def test_every_message_arrives_once_and_the_counters_add_up(history: list[Any]) -> None:
     box = outbox(class_messages_max=15)
     guards = {

@@ -97,7 +97,7 @@ BITS = {'version': 8, 'traffic_class': 8}
 
 
 @given(st.data())
-@settings(deadline=None, max_examples=300)
+@settings(max_examples=300)
 def test_a_flipped_bit_anywhere_is_never_believed(data: st.DataObject) -> None:
     sent = frame('some text', to='r1', sequence=7)
     header, batch, signature = sent
@@ -168,7 +168,6 @@ forged_numbers = st.integers(0, 2**64 - 1) | st.just(2**64 - 1)
         max_size=20,
     )
 )
-@settings(deadline=None)
 def test_whatever_is_forged_moves_no_window_and_no_incarnation(frames: list[Frame]) -> None:
     g = guard()
     honest = {robot: frame(sender=robot, sequence=500) for robot in ('r2', 'r3')}
@@ -306,7 +305,6 @@ pairs = st.tuples(headers, st.binary(max_size=30))
 
 
 @given(pairs, pairs)
-@settings(deadline=None)
 def test_different_frames_never_sign_the_same_bytes(
     one: tuple[FrameHeader, bytes], other: tuple[FrameHeader, bytes]
 ) -> None:

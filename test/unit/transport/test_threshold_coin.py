@@ -36,7 +36,7 @@ def test_it_is_the_coin_that_the_agreement_asks_for() -> None:
 
 
 @given(st.integers(0, 2**32), st.integers(1, 7), st.data())
-@settings(deadline=None, max_examples=20)
+@settings(max_examples=20)
 def test_any_shares_enough_give_the_same_side_at_every_robot(
     seed: int, robots: int, data: st.DataObject
 ) -> None:
@@ -120,7 +120,6 @@ def _interpolate(values: dict[int, int], at: int) -> int:
 
 
 @given(st.sampled_from(ROBOTS), st.integers(0, 8 * SHARE_BYTES - 1))
-@settings(deadline=None)
 def test_a_share_with_one_bit_flipped_is_refused(robot: str, bit: int) -> None:
     wrong = bytearray(SHARES[robot])
     wrong[bit // 8] ^= 1 << bit % 8
@@ -128,7 +127,6 @@ def test_a_share_with_one_bit_flipped_is_refused(robot: str, bit: int) -> None:
 
 
 @given(st.binary(max_size=200) | st.binary(min_size=SHARE_BYTES, max_size=SHARE_BYTES))
-@settings(deadline=None)
 def test_garbage_is_refused_and_never_raises(garbage: bytes) -> None:
     assert not COINS['r1'].valid(NAME, 'r2', garbage)
     assert not COINS['r1'].valid(garbage, 'r2', SHARES['r2'])
@@ -269,7 +267,7 @@ def test_keys_that_do_not_go_together_are_refused() -> None:
 
 
 @given(st.integers(1, curve.ORDER - 1), st.integers(1, curve.ORDER - 1))
-@settings(deadline=None, max_examples=30)
+@settings(max_examples=30)
 def test_points_reckon_as_numbers_do(one: int, other: int) -> None:
     a, b = curve.base_times(one), curve.base_times(other)
     total, product = (one + other) % curve.ORDER, one * other % curve.ORDER

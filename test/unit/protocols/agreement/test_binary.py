@@ -436,7 +436,7 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
         play(common(SEVEN, coin_of(random)), inputs, [5, 6], strategy, random, shuffled(random))
 
 
-@settings(max_examples=80, deadline=None)
+@settings(max_examples=80)
 @given(
     inputs=st.tuples(*[st.integers(0, 1)] * 3),
     strategy=st.sampled_from([*STRATEGIES, 'two faces']),

@@ -143,7 +143,7 @@ def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none
     assert delivered == {None, A, B}
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),
     pieces=st.lists(
@@ -169,7 +169,7 @@ def test_in_any_order_and_with_values_in_pieces_all_robots_get_one_value_or_none
     net.hold_to_all_or_none()
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),
     order=st.lists(st.integers(0, 40), max_size=60),

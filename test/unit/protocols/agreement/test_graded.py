@@ -374,7 +374,7 @@ def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(
             assert all(len(out) == 1 for out in sides.values()), (seed, sides)
 
 
-@settings(max_examples=80, deadline=None)
+@settings(max_examples=80)
 @given(
     inputs=st.tuples(*[st.integers(0, 1)] * 3),
     strategy=st.sampled_from(ALL),

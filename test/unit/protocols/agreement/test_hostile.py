@@ -53,7 +53,7 @@ messages = st.one_of(statements, statements, true_pieces, false_pieces)
 
 
 @pytest.mark.parametrize('variant', ['common', 'graded', 'crash'])
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(heard=st.lists(st.tuples(st.integers(1, 3), messages), max_size=25), proposes=st.booleans())
 def test_nothing_that_robots_send_raises_or_fills_a_slot_twice(
     variant: str, heard: list[tuple[int, Statement | Piece]], proposes: bool
@@ -82,7 +82,7 @@ def test_nothing_that_robots_send_raises_or_fills_a_slot_twice(
     assert other.receive(0, robot.voice.everything(True)) or variant == 'common'
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=150)
 @given(heard=st.lists(messages, max_size=25))
 def test_one_liar_alone_settles_nothing_and_has_nobody_speak_for_it(
     heard: list[Statement | Piece],

@@ -138,7 +138,7 @@ def test_a_value_of_which_a_robot_got_nothing_is_pulled_from_those_who_hold_it(
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=40)
 @given(
     order=st.lists(st.integers(0, 200), max_size=150),
     reboots=st.lists(st.tuples(st.integers(0, 80), st.integers(0, 6)), max_size=8),

@@ -192,7 +192,7 @@ def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None
     [(FOUR, 'common'), (FOUR, 'graded'), (THREE_CRASH, 'graded'), (SEVEN, 'common')],
     ids=['common', 'graded', 'crash', 'common of 7'],
 )
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     inputs=st.lists(st.integers(0, 1), min_size=7, max_size=7),
     order=st.lists(st.integers(0, 60), max_size=120),

@@ -33,7 +33,7 @@ def history(random: Random, steps: int) -> tuple[list[Replica], list[Delta]]:
     return replicas, told
 
 
-@settings(max_examples=1500, deadline=None)
+@settings(max_examples=1500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=25))
 def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int) -> None:
     """Of whole states and of deltas alike, to the byte; and they only ever grow."""
@@ -49,7 +49,7 @@ def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int)
     assert not ab.join(whole(ab))
 
 
-@settings(max_examples=500, deadline=None)
+@settings(max_examples=500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=40))
 def test_equal_states_have_equal_bytes_and_hashes_and_others_do_not(seed: int, steps: int) -> None:
     random = Random(seed)
@@ -65,7 +65,7 @@ def test_equal_states_have_equal_bytes_and_hashes_and_others_do_not(seed: int, s
             assert alike == (hashes[0] == hashes[1])
 
 
-@settings(max_examples=700, deadline=None)
+@settings(max_examples=700)
 @given(
     st.integers(min_value=0, max_value=2**63),
     st.integers(min_value=1, max_value=40),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 import numpy as np
 import pytest
@@ -27,7 +27,6 @@ def pattern(size: int) -> bytes:
     return np.arange(-(-size // 4), dtype='>u4').tobytes()[:size]
 
 
-@settings(deadline=None)
 @given(st.integers(1, 40 * CHUNK_BYTES))
 @example(1)
 @example(CHUNK_BYTES)

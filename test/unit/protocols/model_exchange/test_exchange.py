@@ -41,7 +41,7 @@ def learnt(net: ModelSwarm, seed: int) -> dict[str, np.ndarray]:
     }
 
 
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=15)
 @given(
     seed=st.integers(0, 2**32),
     loss=st.sampled_from([0.0, 0.2]),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 import numpy as np
 import pytest
@@ -31,7 +31,6 @@ def updates(seed: int, robots: int, count: int) -> list[Update]:
     return [Update(f'r{n}', float(weights[n]), values[n]) for n in range(robots)]
 
 
-@settings(deadline=None)
 @given(
     seed=st.integers(0, 2**32),
     robots=st.integers(1, 12),
@@ -96,7 +95,6 @@ def test_the_trimmed_mean_leaves_out_the_extremes_of_each_coordinate():
     assert merge(np.zeros(2, np.float32), came, trimmed(2)).tolist() == [2, 7]
 
 
-@settings(deadline=None)
 @given(
     seed=st.integers(0, 2**32),
     trim=st.integers(1, 3),

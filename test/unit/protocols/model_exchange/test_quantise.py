@@ -67,7 +67,7 @@ def test_bytes_that_are_no_update_are_refused(data, encoding, count):
         decode(data, encoding, count)
 
 
-@settings(max_examples=30, deadline=None)
+@settings(max_examples=30)
 @given(st.integers(0, 2**32), st.sampled_from(LOSSY), st.integers(1, 600))
 def test_the_sum_of_what_is_told_tracks_the_sum_of_what_was_meant(seed, encoding, count):
     number = 40

@@ -142,7 +142,7 @@ def give(robot: Robot, data: bytes) -> Blob:
     return blob
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60)
 @given(
     seed=st.integers(0, 2**32),
     size=st.integers(1, 30 * CHUNK_BYTES),
@@ -230,7 +230,7 @@ def test_a_source_that_dies_half_way_is_replaced():
     assert join(blob, net.robots['r1'].kept.get) == data
 
 
-@settings(max_examples=30, deadline=None)
+@settings(max_examples=30)
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 10 * CHUNK_BYTES))
 def test_a_liar_delays_and_cannot_do_more(seed, size):
     net = swarm(4, seed, late_max=5)

@@ -100,7 +100,7 @@ def robot(role: Role) -> Raft:
 
 
 @pytest.mark.parametrize('role', Role)
-@settings(max_examples=150, deadline=None, derandomize=True)
+@settings(max_examples=150, derandomize=True)
 @given(steps=steps)
 def test_no_message_raises_in_any_role(role: Role, steps: list) -> None:
     raft = robot(role)
