@@ -16,7 +16,6 @@ import selectors
 import signal
 import threading
 import time
-from types import TracebackType
 
 from swarm_consensus.composition.child_process import ChildProcess, Command
 from swarm_consensus.composition.fork_server import ForkServer, server_for
@@ -98,12 +97,7 @@ class Supervisor:
     def __enter__(self) -> Supervisor:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
     # -- for any thread -----------------------------------------------------------------------

@@ -11,9 +11,6 @@ from swarm_consensus.demo.score import share, wilson
 from swarm_consensus.demo.show import Outcome
 from swarm_consensus.demo.views import view_of
 
-# Beyond this the swarm would not be as good as a centre with the same evidence.
-CENTRAL_GAP_MAX = 0.005
-
 
 def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
     """Return (what, value, remark) for every line of the closing table."""

@@ -6,7 +6,6 @@ from collections.abc import Sequence
 import mmap
 import os
 from pathlib import Path
-from types import TracebackType
 from typing import Self, cast
 
 from swarm_consensus.protocols.event_log import chunks, segments
@@ -72,10 +71,5 @@ class McapFile:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()

@@ -5,7 +5,6 @@ Watches a running swarm for programs that are no nodes, in a thread of its own (
 from __future__ import annotations
 
 import threading
-from types import TracebackType
 from typing import Self
 
 from rclpy.node import Node
@@ -50,12 +49,7 @@ class Listener:
         self._thread.start()
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self._stopping = True
         self._executor.create_task(lambda: None)  # ends the wait of spin_once
         self._thread.join()

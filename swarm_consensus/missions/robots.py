@@ -9,7 +9,6 @@ the leader changes nothing. The block loses the robot only when it stays away or
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from types import TracebackType
 from typing import Any, Protocol
 
 from swarm_consensus.missions.engine import Engine
@@ -139,12 +138,7 @@ class RobotBlock:
             self._mission.spawn(self._watch(handle, robot))
         return robot
 
-    async def __aexit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    async def __aexit__(self, *_: object) -> None:
         self._over = True
         if self._handle is not None:
             self._handle.cancel()

@@ -72,22 +72,6 @@ def frame_from_message(message: FrameMessage) -> FrameArrived:
     return FrameArrived(header, message.batch.tobytes(), message.signature.tobytes())
 
 
-def frame_to_message(header: FrameHeader, batch: bytes, signature: bytes = b'') -> FrameMessage:
-    """Return the message that carries a frame."""
-    message = FrameMessage()
-    message.version = header.version
-    message.traffic_class = int(header.traffic_class)
-    message.swarm = header.swarm
-    message.sender = header.sender
-    message.to = header.to
-    message.incarnation = header.incarnation
-    message.nonce = header.nonce
-    message.sequence = header.sequence
-    message.batch = array('B', batch)
-    message.signature = array('B', signature)
-    return message
-
-
 def decision_to_message(decision: Decision, stamp: Time) -> DecisionMessage:
     """Return the message that carries a decision, known at `stamp`."""
     message = DecisionMessage()

@@ -27,12 +27,6 @@ from swarm_consensus.composition.parameter import Parameter, Value
 from swarm_consensus.composition.value_check import check_value, describe_range, element_type
 from swarm_consensus.nodes.managed import StartError
 
-SCALARS = {
-    bool: RosParameter.Type.BOOL,
-    int: RosParameter.Type.INTEGER,
-    float: RosParameter.Type.DOUBLE,
-    str: RosParameter.Type.STRING,
-}
 LISTS = {
     bool: RosParameter.Type.BOOL_ARRAY,
     int: RosParameter.Type.INTEGER_ARRAY,

@@ -12,7 +12,6 @@ from collections.abc import Iterator
 import os
 from pathlib import Path
 import struct
-from types import TracebackType
 from typing import IO, Any, Self, cast
 import zlib
 
@@ -112,12 +111,7 @@ class JournalWriter:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
 
 

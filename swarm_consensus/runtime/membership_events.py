@@ -31,9 +31,6 @@ class VoterChangeRequest(FeatureInput):
     timeout_ns: int
 
 
-MembershipInput = TransferRequest | VoterChangeRequest
-
-
 @value
 class TransferResponse(FeatureOutput):
     """

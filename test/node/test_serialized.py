@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from random import Random
 
 import pytest
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.msg import Belief
-from swarm_consensus.nodes.convert import frame_to_message
+from swarm_consensus.msg import Frame as FrameMessage
 from swarm_consensus.nodes.serialized import (
     belief_from_serialized,
     frame_from_serialized,
@@ -31,6 +32,10 @@ def frames():
             header = FrameHeader(1, random.randrange(5), numbers[0], sender, to, *numbers[1:])
             batch = random.randbytes(random.choice((0, 1, 7, 500)))
             yield Frame(header, batch, random.randbytes(random.choice((0, 64))))
+
+
+def frame_to_message(header: FrameHeader, batch: bytes, signature: bytes) -> FrameMessage:
+    return FrameMessage(**asdict(header), batch=batch, signature=signature)
 
 
 def zeroed(data: bytes, frame: Frame) -> bytes:
