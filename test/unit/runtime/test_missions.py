@@ -15,6 +15,7 @@ from swarm_consensus.missions import (
     Registry,
     Retry,
 )
+from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.missions.events import (
     ActivityLost,
     ActivityStarted,
@@ -25,6 +26,8 @@ from swarm_consensus.protocols.missions.events import (
     WorkerChanged,
 )
 from swarm_consensus.protocols.missions.operations import Forget
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.mission_events import (
     ActivityHeartbeat,
     MissionNotification,
@@ -32,6 +35,7 @@ from swarm_consensus.runtime.mission_events import (
     MissionsResponse,
     MissionWatchRequest,
 )
+from swarm_consensus.runtime.mission_feature import MissionFeature
 
 COMPLETED = MissionStatus.COMPLETED
 
@@ -405,6 +409,27 @@ def test_a_robot_that_comes_back_by_a_snapshot_goes_on() -> None:
     swarm.run(10)
     state = swarm.world.runtime(away)._state  # type: ignore[union-attr]
     assert not len(state.keyvalue.leases)
+
+
+@pytest.mark.parametrize('reboots', [False, True])
+def test_a_robot_whose_first_mission_comes_by_a_snapshot_is_no_longer_dormant(reboots) -> None:
+    swarm = MissionSwarm(code, snapshot_entries=10, trailing_entries=0)
+    leader = swarm.elect()
+    away = next(robot for robot in swarm.robots if robot != leader)
+    swarm.world.network.split([[away], [r for r in swarm.robots if r != away]])
+    swarm.begin(leader, 'm', 'ten_steps')
+    assert swarm.finish('m') is COMPLETED
+    swarm.run(15)
+    for number in range(20):
+        swarm.world.put(leader, KeyValueRequest(1_000 + number, Put('k', b''), '', SECOND))
+    swarm.run(1)
+    assert swarm.world.runtime(away).feature(MissionFeature).dormant
+    swarm.world.network.heal()
+    swarm.run(3)
+    if reboots:
+        swarm.world.crash(away, 'the power fails')
+        swarm.world.start(away)
+    assert not swarm.world.runtime(away).feature(MissionFeature).dormant
 
 
 def test_a_robot_without_code_serves_its_users_and_claims_nothing() -> None:

@@ -53,7 +53,8 @@ def test_frames_for_others_are_counted_and_stir_nothing_that_can_wait(
     before = swarm.status('r1').status.frames.not_for_us
     stepped: list[object] = []
     features = runtime._stepping
-    runtime._stepping = [SimpleNamespace(rounds_max=1, step=lambda *_: stepped.append(1))]
+    spy = SimpleNamespace(rounds_max=1, dormant=False, step=lambda *_: stepped.append(1))
+    runtime._stepping = [spy]
     runtime.step([])
     assert stepped.pop()
     runtime.sleep_ns()
