@@ -384,10 +384,8 @@ class DecisionCoordinator:
             self._audit(decision, votes, exact=False)
         self._close(subject, now_ns)
         reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
-        decision = replace(decision, reason=reason)
-        if first_ns is None:
-            return decision
-        return replace(decision, latency_s=(now_ns - first_ns) * 1e-9)
+        latency_s = decision.latency_s if first_ns is None else (now_ns - first_ns) * 1e-9
+        return replace(decision, reason=reason, latency_s=latency_s)
 
     def _votes(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
         """Return the evidence of some robots that counts now, if the event log wants it."""

@@ -47,6 +47,7 @@ class LogMembers:
 
     def __init__(self, config: RuntimeConfig, raft: Raft) -> None:
         self._config = config
+        self._is_named = not config.guest
         self._raft = raft
         self._file = frozenset(config.robots)
         self._membership: Membership | None = None
@@ -70,12 +71,12 @@ class LogMembers:
     @property
     def guest(self) -> bool:
         """Return whether this robot takes no part."""
-        return self._config.guest and self._config.robot not in self.robots
+        return not self._is_named and self._config.robot not in self.robots
 
     @property
     def guest_reason(self) -> str:
         """Return why this robot cannot serve what is decided in the log; '' where it can."""
-        if not self.guest:
+        if self._is_named or not self.guest:
             return ''
         config = self._config
         return (

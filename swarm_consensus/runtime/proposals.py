@@ -9,7 +9,7 @@ is answered from there.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Callable, KeysView, Mapping
 from dataclasses import dataclass
 from enum import Enum
@@ -18,6 +18,7 @@ from typing import Any, Protocol
 from swarm_consensus.decision.replicated import Outcome, ReplicatedState
 from swarm_consensus.decision.types import AnyCommand, Status
 from swarm_consensus.protocols.raft import Raft
+from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.request_ids import RequestIds
@@ -114,6 +115,7 @@ class OperationKind:
         return self.response(key, status, reason, None)
 
 
+@value
 class _Waiting:
     """
     A command that is under way.
@@ -123,15 +125,10 @@ class _Waiting:
     :ivar ended: where it is of this robot's own.
     """
 
-    __slots__ = ('data', 'ended', 'keys', 'kind')
-
-    def __init__(
-        self, kind: CommandKind, data: bytes, keys: list[Any], ended: Ended | None
-    ) -> None:
-        self.kind = kind
-        self.data = data
-        self.keys = keys
-        self.ended = ended
+    kind: CommandKind
+    data: bytes
+    keys: list[Any]
+    ended: Ended | None
 
 
 class Proposals:
@@ -161,7 +158,7 @@ class Proposals:
         self._codec = commands
         self._waiting: dict[str, _Waiting] = {}
         # Requests of users that wait, by their kind.
-        self._users: Counter[CommandKind] = Counter()
+        self._users: defaultdict[CommandKind, int] = defaultdict(int)
         self._commands: dict[bytes, AnyCommand] = {}
         self.made = 0
 

@@ -8,6 +8,7 @@ What may leave before the disk has it, and what may not, is written in protocols
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
@@ -180,7 +181,7 @@ class RobotRuntime:
             self._raft,
             self._state,
             self._request_ids,
-            lambda: self._refusal_reason(TrafficClass.LOG),
+            partial(self._refusal_reason, TrafficClass.LOG),
             COMMANDS,
         )
         core = Core(
