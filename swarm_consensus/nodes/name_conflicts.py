@@ -145,7 +145,8 @@ class NameConflicts:
 
     def _on_status(self, status: SwarmStatus) -> None:
         other = (status.swarm, status.robot)
-        if other == self._own or self.conflict:
+        # A status may be handed over after its robot is gone; nothing would end that conflict.
+        if other == self._own or self.conflict or self._subscription is None:
             return
         (swarm, robot), (its_swarm, its_robot) = self._own, other
         self.conflict = (
