@@ -136,8 +136,11 @@ def test_nothing_is_lost_or_told_twice(seed: int, monkeypatch: pytest.MonkeyPatc
     draw = Random(seed)
     watches = Watches()
     everything: list[Event] = []
-    told: dict[int, list[Event]] = {}
-    wants: dict[int, tuple[str, str, int]] = {}
+    # It takes nothing, so that each seed has a watch that is too slow.
+    stuck = 0
+    told: dict[int, list[Event]] = {stuck: []}
+    wants = {stuck: ('', '', 1)}
+    assert watches.add(stuck, *wants[stuck]) is None
     ended: dict[int, WatchEnded] = {}
     for index in range(1, 400):
         if draw.random() < 0.05:
@@ -155,7 +158,7 @@ def test_nothing_is_lost_or_told_twice(seed: int, monkeypatch: pytest.MonkeyPatc
         for key, batch in watches.take():
             told[key] += batch
         for key in told:
-            if draw.random() < 0.3:
+            if key != stuck and draw.random() < 0.3:
                 watches.taken(key, draw.randint(0, 5))
     for key in told:
         watches.taken(key, 1000)
@@ -163,7 +166,7 @@ def test_nothing_is_lost_or_told_twice(seed: int, monkeypatch: pytest.MonkeyPatc
         for key, batch in batches:
             told[key] += batch
             watches.taken(key, len(batch))
-    assert ended or seed % 2, 'most seeds see a slow watch end'
+    assert ended[stuck].end is WatchEnd.TOO_SLOW
     for key, (first, last, from_index) in wants.items():
         wanted_events = [
             e
