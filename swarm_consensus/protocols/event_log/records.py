@@ -99,7 +99,7 @@ class Record:
 class Reason(IntEnum):
     """Why records are missing."""
 
-    EXPIRED = 1  # the stream has grown too old or too large for them
+    EXPIRED = 1  # the stream begins behind them
     COMPACTED = 2  # a newer record of the same key is there
     DAMAGED = 3  # the disk no longer has what was written
 
@@ -110,7 +110,7 @@ class Reason(IntEnum):
 
 
 _REASONS = {
-    Reason.EXPIRED: 'the stream had grown too old or too large for them',
+    Reason.EXPIRED: 'the stream had grown too old or too large, or began anew on an empty disk',
     Reason.COMPACTED: 'there are newer ones of the same keys',
     Reason.DAMAGED: 'the disk of the robot has lost them',
 }

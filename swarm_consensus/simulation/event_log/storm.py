@@ -147,6 +147,7 @@ class StreamStorm:
             self._trouble()
             self._lose_disks()
             self._settle('after disks were lost')
+            self._write_on()
         if len(self._members) > max(3, self._copies):
             self._remove(random.choice(self._members))
             self._settle('after a robot was removed')
@@ -248,6 +249,16 @@ class StreamStorm:
         self._writes = True
         self._check()
 
+    def _write_on(self) -> None:
+        """Run until every robot has had another record acknowledged."""
+        world = self.world
+        until_ns = world.now_ns + CALM_NS_MAX
+        before = [(each, len(each.places)) for each in self._producers]
+        while stuck := [each.robot for each, count in before if len(each.places) == count]:
+            if world.now_ns >= until_ns:
+                raise InvariantBroken('streams', f'{", ".join(stuck)} cannot write any more')
+            world.run(world.now_ns + BEAT_NS)
+
     def _missing(self) -> str:
         """Return what the robots that are to hold a stream lack of it; '': nothing."""
         for producer in self._producers:
@@ -285,7 +296,8 @@ class StreamStorm:
         """Return the offsets of all records of a producer that a robot has, by their numbers."""
         stream = self._stream(robot, producer.robot)
         found: dict[int, int] = {}
-        offset, last = 0, 0
+        # An empty stream may skip offsets. The numbers show whether its first records are there.
+        offset, last = 0 if stream is None else stream.start, 0
         where = f'{robot} has the stream of {producer.robot}'
         while stream is not None and offset < stream.end:
             page = stream.read(offset)
