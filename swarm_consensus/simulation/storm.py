@@ -86,12 +86,13 @@ class Storm:
     The run of one seed.
 
     :param trace: takes down what happens. Without one the run is quicker, and has no digest.
+    :param plan: None: the one that the seed draws.
     """
 
-    def __init__(self, seed: int, trace: Trace | None = None) -> None:
+    def __init__(self, seed: int, trace: Trace | None = None, plan: Plan | None = None) -> None:
         self._seed = seed
         self._trace = trace
-        self._plan: Plan = draw(seed)
+        self._plan = plan or draw(seed)
         self._checker = InvariantChecker()
         self._losses = _Losses()
         traces = () if trace is None else (trace,)

@@ -1,0 +1,39 @@
+"""
+Storms in which robots come back with an older copy of their disk, again and again.
+
+Few storms of `swarm simulate` get so far: a copy is put back only while all robots run.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import count
+
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.simulation.plan import Plan, draw
+from swarm_consensus.simulation.storm import Storm
+from swarm_consensus.simulation.trace import Trace
+
+# Plans that one seed here may look through; one in ten will do.
+PLANS = 1_000
+
+
+def plan_of(seed: int) -> Plan:
+    """Return a plan that lets disks be put back, without the faults that keep robots down."""
+    plans = map(draw, count(seed * PLANS))
+    plan = next(x for x in plans if 'Rollbacks' not in x.absent and len(x.configs) >= 3)
+    absent = plan.absent | {'Blackouts', 'Crashes', 'Flickers', 'FullDisks', 'Stalls'}
+    return replace(plan, absent=absent, troubled_ns=6 * SECOND, vehemence=max(3, plan.vehemence))
+
+
+@seeds(4, soak=10)
+def test_nothing_acknowledged_is_lost_and_reads_stay_linearizable(seed: int) -> None:
+    Storm(seed, plan=plan_of(seed)).run()
+
+
+def test_disks_are_put_back() -> None:
+    trace = Trace(1_000_000)
+    Storm(0, trace, plan_of(0)).run()
+    assert sum('gets an older copy' in line for line in trace.lines) >= 2
