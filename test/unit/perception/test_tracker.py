@@ -95,20 +95,17 @@ def swaps_in_a_crossing(seed: int) -> bool:
     scene.positions = places((-3.0, 0.1, 0.0), (3.0, -0.1, 0.0))
     scene.velocities = places((1.0, 0.0, 0.0), (-1.0, 0.0, 0.0))
     ours = tracker()
-    before = watch(scene, ours, 15)
-    numbers = {
-        truth: before.numbers[thing]
-        for thing, truth in best_pairs(before.states[:, :3], scene.positions, 0.3)
-    }
+
+    def numbers_in(tracks):
+        pairs = best_pairs(tracks.states[:, :3], scene.positions, 0.3)
+        return {truth: tracks.numbers[thing] for thing, truth in pairs}
+
+    numbers = numbers_in(watch(scene, ours, 15))
     watch(scene, ours, 30)
     # Who was not detected in the last looks is not sure, but must still be the same.
-    after = ours.tracks(scene.stamp_ns, 0.0)
+    later = numbers_in(ours.tracks(scene.stamp_ns, 0.0))
     assert scene.positions[0, 0] > 1.0
     assert len(numbers) == 2
-    later = {
-        truth: after.numbers[thing]
-        for thing, truth in best_pairs(after.states[:, :3], scene.positions, 0.3)
-    }
     assert set(later.values()) == set(numbers.values())
     return later != numbers
 
