@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 import math
 from pathlib import Path
+import random
 import time
 from typing import Any
 
@@ -29,7 +30,7 @@ from swarm_consensus.protocols.event_log.records import (
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.turns import Turns, emptied, started
 
-# What nobody waits for is written with the rest, or after so long.
+# What nobody waits for is written with the rest, or after so long at the latest.
 PATIENCE_S = 1.0
 # Records that are too old are looked for so often.
 RETAIN_S = 60.0
@@ -37,6 +38,9 @@ RETAIN_S = 60.0
 WRITE_BYTES_MAX = 4 << 20
 # What nobody waits for and the disk does not take is dropped from so many on.
 KEPT_MAX = 10_000
+# After so long the thread lets go of Python's global lock. Else the runtime waits 5 ms for it,
+# several times in each decision.
+BUSY_S = 0.0005
 
 
 @value
@@ -153,6 +157,8 @@ class StreamWorker:
         # What other robots say, and who is there.
         self._news: deque[Callable[[Copies, int], object]] = deque()
         self._warned: dict[str, str] = {}
+        # All robots learn of a decision at once. Their writes and copies are not to come at once.
+        self._patience_s = random.uniform(PATIENCE_S / 2, PATIENCE_S)
         self._turns = Turns(time.monotonic() + RETAIN_S)
         self._appends: deque[_Append] = deque()
         self._questions: deque[_Question] = deque()
@@ -191,7 +197,7 @@ class StreamWorker:
         :param make: returns them or none, in the thread of the worker; may raise ValueError.
         """
         if len(self._appends) < KEPT_MAX:
-            self._turns.put(self._appends, _Append(stream, make, None), PATIENCE_S)
+            self._turns.put(self._appends, _Append(stream, make, None), self._patience_s)
         else:
             self._complain(stream, 'records are dropped: the disk is too slow for them')
 
@@ -319,7 +325,11 @@ class StreamWorker:
         """Write what waits, for each stream together."""
         batches: dict[str, list[tuple[_Append, Append]]] = {}
         sizes: dict[str, int] = {}
+        pause_s = time.monotonic() + BUSY_S
         for each in appends:
+            if time.monotonic() >= pause_s:
+                time.sleep(0)
+                pause_s = time.monotonic() + BUSY_S
             if not self._is_open(each):
                 continue
             append = self._made(each)
