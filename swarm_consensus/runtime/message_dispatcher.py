@@ -35,6 +35,8 @@ from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Contact, Guard, Receipt, Verdict
 
 _NAMED_ONLY = NAMED_ONLY | {Presence}
+# An Enum is slow to give its members, and each frame passes here.
+_ACCEPTED, _NOT_FOR_US, _REBOOTED = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.REBOOTED
 # Takes in (what the guard says of the frame, the message, the time in ns, the outputs).
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
 
@@ -97,18 +99,8 @@ class MessageDispatcher:
     def frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
         """Take in a frame that was heard; returns whether anything may follow from it."""
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
-        if receipt.verdict is Verdict.IMPOSTOR:
-            self._impostor(frame, receipt, now_ns, outputs)
-        elif receipt.verdict is Verdict.NOT_FOR_US and receipt.vouched:
-            self._members.contact(now_ns)
-            if frame.header.to == frame.header.sender:
-                self._remind(frame)
-                self._members.probe_heard(frame.header, now_ns)
-        elif receipt.verdict is Verdict.STRANGER:
-            self._stranger(frame.header.sender, now_ns)
-        if receipt.verdict is not Verdict.ACCEPTED:
-            overheard = receipt.verdict is Verdict.NOT_FOR_US
-            return not overheard or frame.header.to == frame.header.sender
+        if receipt.verdict is not _ACCEPTED:
+            return self._not_accepted(frame, receipt, now_ns, outputs)
         self._members.contact(now_ns)
         if not self._members.probing:
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
@@ -120,7 +112,7 @@ class MessageDispatcher:
             self._formats.heard(now_ns)
             for feature in self._features:
                 feature.look_around()
-        elif receipt.contact is Contact.REBOOTED:
+        elif receipt.contact is _REBOOTED:
             outputs.append(Notice(f'{receipt.sender} has rebooted', warning=True))
             self._formats.heard(now_ns)
             self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
@@ -128,6 +120,25 @@ class MessageDispatcher:
             self._past.hear(receipt.sender, receipt.messages)
         for message in receipt.messages:
             self._message(receipt, message, now_ns, outputs)
+        return True
+
+    def _not_accepted(
+        self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
+    ) -> bool:
+        """Learn what a frame tells whose messages do not count; returns as `frame` does."""
+        header = frame.header
+        if receipt.verdict is _NOT_FOR_US:
+            is_probe = header.to == header.sender
+            if receipt.vouched:
+                self._members.contact(now_ns)
+                if is_probe:
+                    self._remind(frame)
+                    self._members.probe_heard(header, now_ns)
+            return is_probe
+        if receipt.verdict is Verdict.IMPOSTOR:
+            self._impostor(frame, receipt, now_ns, outputs)
+        elif receipt.verdict is Verdict.STRANGER:
+            self._stranger(header.sender, now_ns)
         return True
 
     def count(
@@ -161,7 +172,7 @@ class MessageDispatcher:
         self, receipt: Receipt[object], message: object, now_ns: int, outputs: list[Output]
     ) -> None:
         kind = type(message)
-        if isinstance(message, NameInUse):
+        if type(message) is NameInUse:
             if self._members.told_in_use(message, receipt.sender):
                 self._give_way(message.incarnation, outputs)
             return

@@ -59,6 +59,10 @@ class Contact(Enum):
     REBOOTED = 'rebooted'  # a later boot than the one known
 
 
+# An Enum is slow to give its members, and each frame passes here.
+_ACCEPTED, _NOT_FOR_US, _SAME = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.SAME
+
+
 @value
 class Receipt(Generic[MessageT]):
     """
@@ -190,19 +194,16 @@ class Guard(Generic[MessageT]):
         size = len(batch)
         if size > self._agreement_bytes_max and size > self._bytes_max(header.traffic_class):
             return self._drop(Verdict.OVERSIZE)
-        verifier = self._verifier
         if header.to and header.to not in self._for_us:
-            if verifier is None:
-                return self._drop(Verdict.NOT_FOR_US)
-            return self._overheard(verifier, header, batch, signature)
+            return self._overheard(header, batch, signature)
         if not 0 <= header.traffic_class < _CLASSES or header.sequence < 1:
             return self._drop(Verdict.MALFORMED, 'traffic class or sequence number out of range')
         peer = self._peers.get(header.sender)
         if peer is not None and self._used(peer, header):
             return self._drop(Verdict.REPLAYED)
         witness = None
-        if verifier is not None:
-            if not verifier.signed(header, batch, signature):
+        if self._verifier is not None:
+            if not self._verifier.signed(header, batch, signature):
                 return self._drop(Verdict.FORGED)
             witness = Frame(header, batch, signature)
         try:
@@ -256,14 +257,14 @@ class Guard(Generic[MessageT]):
         messages: tuple[MessageT, ...],
         witness: Frame | None,
     ) -> Receipt[MessageT]:
-        contact = Contact.SAME
+        contact = _SAME
         if peer is None or header.incarnation > peer.incarnation:
             contact = Contact.FIRST if peer is None else Contact.REBOOTED
             peer = self._peers[header.sender] = _Peer(header.incarnation, header.nonce)
         peer.windows[header.traffic_class].mark(header.sequence)
         self.counters.accepted += 1
         return Receipt(
-            Verdict.ACCEPTED,
+            _ACCEPTED,
             header.sender,
             messages,
             contact,
@@ -271,16 +272,15 @@ class Guard(Generic[MessageT]):
             incarnation=header.incarnation,
         )
 
-    def _overheard(
-        self, verifier: Verifier, header: FrameHeader, batch: bytes, signature: bytes
-    ) -> Receipt[MessageT]:
+    def _overheard(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
         # Of frames for others only a probe for a name tells this robot something, and only that is
         # worth the check: most of the traffic is overheard.
-        if header.to != header.sender:
-            return self._drop(Verdict.NOT_FOR_US, vouched=False)
-        if not verifier.signed(header, batch, signature):
+        verifier = self._verifier
+        vouched = verifier is None or header.to == header.sender
+        if vouched and verifier is not None and not verifier.signed(header, batch, signature):
             return self._drop(Verdict.FORGED)
-        return self._drop(Verdict.NOT_FOR_US)
+        self.counters.not_for_us += 1
+        return Receipt(_NOT_FOR_US, vouched=vouched)
 
     def _impostor(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
         if self._verifier is not None:
@@ -297,7 +297,7 @@ class Guard(Generic[MessageT]):
                 return Receipt(Verdict.IMPOSTOR, reason=str(error))
         return Receipt(Verdict.IMPOSTOR, claims=claims)
 
-    def _drop(self, verdict: Verdict, reason: str = '', vouched: bool = True) -> Receipt[MessageT]:
+    def _drop(self, verdict: Verdict, reason: str = '') -> Receipt[MessageT]:
         name = verdict.value
         setattr(self.counters, name, getattr(self.counters, name) + 1)
-        return Receipt(verdict, reason=reason, vouched=vouched)
+        return Receipt(verdict, reason=reason)
