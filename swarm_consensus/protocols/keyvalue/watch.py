@@ -99,8 +99,8 @@ class _Watch:
         return not self.first and not self.last and event.index >= self.from_index
 
 
-def _size(event: Event) -> int:
-    return len(event.key) + len(event.value) + EVENT_OVERHEAD_BYTES
+def _size(events: Collection[Event]) -> int:
+    return sum([len(x.key) + len(x.value) for x in events]) + len(events) * EVENT_OVERHEAD_BYTES
 
 
 class Watches:
@@ -158,31 +158,30 @@ class Watches:
     def happened(self, events: Collection[Event]) -> list[WatchEnded]:
         """Keep the changes of log entries, in order; returns the watches that end by that."""
         self._events.extend(events)
-        self._bytes += sum(map(_size, events))
+        self._bytes += _size(events)
         self._news = True
-        if len(self._events) <= EVENTS_MAX and self._bytes <= EVENT_BYTES_MAX:
+        dropped = self._drop_oldest()
+        if not dropped:
             return []
-        slow: set[int] = set()
-        while len(self._events) > EVENTS_MAX or self._bytes > EVENT_BYTES_MAX:
-            self._drop_oldest(slow)
-        return [self._end(key, WatchEnd.TOO_SLOW) for key in sorted(slow)] if slow else []
+        slow = [
+            key
+            for key, watch in self._watches.items()
+            if any(map(watch.wants, dropped[max(0, watch.place - self._dropped) :]))
+        ]
+        self._dropped += len(dropped)
+        # An index of which one change is gone is no place to begin at.
+        self.from_index = dropped[-1].index + 1
+        return [self._end(key, WatchEnd.TOO_SLOW) for key in sorted(slow)]
 
-    def _drop_oldest(self, slow: set[int]) -> None:
-        """
-        Drop the oldest change, and with it its index as a place to begin at.
-
-        :param slow: takes in the watches that lose something by that.
-        """
-        event = self._events.popleft()
-        self._bytes -= _size(event)
-        if self._watches:
-            slow.update(
-                key
-                for key, watch in self._watches.items()
-                if watch.place <= self._dropped and watch.wants(event)
-            )
-        self._dropped += 1
-        self.from_index = event.index + 1
+    def _drop_oldest(self) -> list[Event]:
+        """Return the oldest changes, for which there is no room any more."""
+        oldest = self._events.popleft
+        dropped = [oldest() for _ in range(len(self._events) - EVENTS_MAX)]
+        self._bytes -= _size(dropped)
+        while self._bytes > EVENT_BYTES_MAX:
+            dropped.append(oldest())
+            self._bytes -= _size(dropped[-1:])
+        return dropped
 
     def _end(self, key: int, end: WatchEnd) -> WatchEnded:
         del self._watches[key]
