@@ -70,6 +70,7 @@ DIGITS_MAX = 9
 
 # Index and term of an entry in the digest.
 _PLACE = struct.Struct('>QQ')
+_NO_DATA = hashlib.blake2b(digest_size=DIGEST_BYTES)
 _RESULT_BYTES = 100
 # To look a member up in its Enum takes as long as the rest of the line, and here each entry passes.
 _NEW = Admission.NEW
@@ -173,14 +174,14 @@ class ReplicatedState:
         """
         if index != self.index + 1:
             raise ValueError(f'entry {index} applied after entry {self.index}')
-        place = _PLACE.pack(index, term)
-        chain = hashlib.blake2b(self._digest + place + data, digest_size=DIGEST_BYTES)
+        chain = _NO_DATA.copy()
+        chain.update(self._digest + _PLACE.pack(index, term) + data)
         self._digest = chain.digest()
         self.index = index
         self.term = term
         if command is None:
             return None
-        if isinstance(command, TimeCommand):
+        if type(command) is TimeCommand:
             return self._elapse(command)
         session, sequence = parse_request_id(command.request_id)
         admission, outcome = self._sessions.admit(
@@ -365,4 +366,4 @@ def _no_sessions() -> Sessions[Outcome]:
 
 
 def _cost(outcome: Outcome) -> int:
-    return decision_bytes(outcome) if isinstance(outcome, Decision) else _RESULT_BYTES
+    return decision_bytes(outcome) if type(outcome) is Decision else _RESULT_BYTES

@@ -17,7 +17,7 @@ import numpy as np
 
 from swarm_consensus.decision.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
 from swarm_consensus.decision.policy import Policies, Policy
-from swarm_consensus.decision.types import Contribution, Gossip, Status, Verdict
+from swarm_consensus.decision.types import Contribution, Gossip, Level, Status, Verdict
 from swarm_consensus.protocols.values import value
 
 WEIGHT_MAX = 1_000.0
@@ -68,7 +68,7 @@ class Fused:
     :param robots: how many.
     :param voters: who they are, sorted; () where they are not known by name.
     :param oldest_ns: age of the oldest evidence in it.
-    :param spread: how far the robots are apart, 0..1 (fusion.spread).
+    :param spread: how far the robots are apart, 0..1 (fusion.spread); -1 at level committed.
     :param doubt: why robots that lie may not be outvoted, where that was asked for; '' else.
     """
 
@@ -277,7 +277,7 @@ def _plausible(contribution: Contribution, labels: int) -> bool:
     return (
         len(contribution.log_likelihood) == labels
         and labels > 0
-        and all(math.isfinite(value) for value in contribution.log_likelihood)
+        and all(map(math.isfinite, contribution.log_likelihood))
         and 0.0 < contribution.weight <= WEIGHT_MAX
         and contribution.age_us >= 0
     )
@@ -314,7 +314,9 @@ def _fused(current: _Round, now_ns: int) -> Fused | None:
             ],
             dtype=np.float64,
         )
-        current.fused = (fuse(policy.fusion, rows, weights), spread(rows, weights))
+        # The log has no place for it, and it takes as long as the fusion.
+        apart = -1.0 if policy.level is Level.COMMITTED else spread(rows, weights)
+        current.fused = (fuse(policy.fusion, rows, weights), apart)
         current.fused_of = key
         current.fused_ns = now_ns
     probabilities, apart = current.fused

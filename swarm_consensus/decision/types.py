@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from enum import Enum, IntEnum
-from typing import Annotated
+from typing import Annotated, final
 
 from swarm_consensus.decision.replicated_type import OperationCommand
 from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
@@ -159,14 +159,7 @@ class KeyValueCommand:
     revoke: Revoke | None = None
 
     def __post_init__(self) -> None:
-        count = (
-            (self.put is not None)
-            + (self.delete is not None)
-            + (self.grant is not None)
-            + (self.keep_alive is not None)
-            + (self.revoke is not None)
-        )
-        if count != 1:
+        if (self.put, self.delete, self.grant, self.keep_alive, self.revoke).count(None) != 4:
             raise ValueError('a command of the key-value store has exactly one operation')
 
     @property
@@ -191,6 +184,7 @@ class TransactionCommand:
     operation: Transaction
 
 
+@final
 @value
 class TimeCommand:
     """

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-import heapq
 import math
 from typing import Any
 
@@ -13,7 +11,7 @@ from swarm_consensus.decision.types import Decision, Level, Status
 from swarm_consensus.missions.texts import describe
 from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord
 from swarm_consensus.protocols.missions.events import Event
-from swarm_consensus.protocols.values import value
+from swarm_consensus.protocols.values import replace, value
 from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification, Vote
 
 EVIDENCE = Channel('/evidence', 'json')
@@ -94,11 +92,10 @@ def evidence_append(news: EvidenceNotification, robot: str, time_ns: int) -> App
 
 def _vote(vote: Vote, labels: tuple[str, ...], choice: str) -> VoteRecord:
     top = max(vote.log_likelihood)
-    odds = {
-        label: math.exp(each - top) for label, each in zip(labels, vote.log_likelihood, strict=True)
-    }
+    odds = dict(zip(labels, [math.exp(each - top) for each in vote.log_likelihood], strict=True))
     total = sum(odds.values())
-    kept = [*heapq.nlargest(LABELS_MAX, odds, key=odds.__getitem__), *({choice} & odds.keys())]
+    likeliest = sorted(odds, key=odds.__getitem__, reverse=True)[:LABELS_MAX]
+    kept = [*likeliest, *({choice} & odds.keys())]
     return VoteRecord(vote.robot, vote.weight, {x: round(odds[x] / total, 6) for x in kept})
 
 

@@ -7,6 +7,9 @@ which took a third of the time that a node needs to start. So a `value` is a `ms
 compared and hashed in C, locked at no cost, and as a class made in a moment. For whoever reads or
 asks it is a frozen dataclass: `fields`, `replace`, `asdict` and `is_dataclass` know it, and so does
 the type checker.
+
+Where `isinstance` says no to a Struct, it takes six times as long as `type(x) is`. Code that each
+entry of the log passes asks in that way.
 """
 
 from __future__ import annotations
@@ -14,9 +17,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import MISSING, Field, dataclass, field
 from types import new_class
-from typing import Any, TypeVar, dataclass_transform
+from typing import TYPE_CHECKING, Any, TypeVar, dataclass_transform
 
 import msgspec
+
+# For values on the way of each commit: that of dataclasses takes twenty times as long. This one
+# need not call `__post_init__`.
+if TYPE_CHECKING:
+    from dataclasses import replace as replace
+else:
+    replace = msgspec.structs.replace
 
 ClassT = TypeVar('ClassT')
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, KeysView
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from swarm_consensus.decision.policy import Policies, Policy
 from swarm_consensus.decision.replicated import ReplicatedState
@@ -26,6 +26,7 @@ from swarm_consensus.decision.types import (
     Verdict,
     no_answer,
 )
+from swarm_consensus.protocols.values import replace
 from swarm_consensus.runtime.audit_events import Vote
 from swarm_consensus.runtime.audit_trail import AuditTrail
 from swarm_consensus.runtime.config import RuntimeConfig

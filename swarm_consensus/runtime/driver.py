@@ -192,14 +192,11 @@ class Driver:
 
     def _take(self) -> list[Input]:
         # Requests of this robot's own users first: they are few, frames may come in a flood.
-        taken: list[Input] = []
-        while self._inputs and len(taken) < STEP_INPUTS_MAX:
-            taken.append(self._inputs.popleft())
+        taken = _oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
         if self._kept:
-            while self._kept and len(taken) < STEP_INPUTS_MAX:
-                taken.append(self._kept.popleft())
-            return taken
-        taken += self._inbox.take(STEP_INPUTS_MAX)
+            taken += _oldest(self._kept, STEP_INPUTS_MAX - len(taken))
+        else:
+            taken += self._inbox.take(STEP_INPUTS_MAX)
         return taken
 
     # -- while the disk is slow -----------------------------------------------------------------
@@ -238,3 +235,8 @@ class Driver:
             return []
         text = f'the disk took {stalled_s:.1f} s for a write; nothing was decided here meanwhile'
         return [Notice(text, warning=True)]
+
+
+def _oldest(queue: deque[Input], count_max: int) -> list[Input]:
+    """Take the first items out of a queue that other threads may add to."""
+    return [queue.popleft() for _ in range(min(len(queue), count_max))]

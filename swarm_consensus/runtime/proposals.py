@@ -21,6 +21,7 @@ from swarm_consensus.protocols.raft import Raft
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.runtime.wire import format_of
 from swarm_consensus.transport.codec import Codec
@@ -255,7 +256,7 @@ class Proposals:
             acked = self._request_ids.acked
         command = kind.command(request_id, operation, acked, self._state.index)
         try:
-            if format_of(command) > self._state.format:
+            if self._state.format < NEWEST_FORMAT and self._state.format < format_of(command):
                 raise EncodeError(NOT_ALL_KNOW)
             data = self._codec.encode(command)
         except EncodeError:
@@ -265,7 +266,7 @@ class Proposals:
         if kind.applied_as_made:
             self._commands[data] = command
         self.made += 1
-        self._raft.propose(request_id, data, max(1, timeout_ns // self._config.tick_ns))
+        self._raft.propose(request_id, data, timeout_ns // self._config.tick_ns or 1)
 
     # -- out of the log ---------------------------------------------------------------------------
 

@@ -9,13 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.decision.replicated import Applied, ReplicatedState
-from swarm_consensus.decision.types import (
-    AnyCommand,
-    Decision,
-    KeyValueCommand,
-    Status,
-    TimeCommand,
-)
+from swarm_consensus.decision.types import AnyCommand, Decision, Status, TimeCommand
 from swarm_consensus.protocols.keyvalue import Event, Result
 from swarm_consensus.protocols.raft import (
     Effects,
@@ -31,7 +25,7 @@ from swarm_consensus.protocols.raft import (
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import Feature, with_own
-from swarm_consensus.runtime.formats import Formats
+from swarm_consensus.runtime.formats import NEWEST_FORMAT, Formats
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.lease_clock import LeaseClock
 from swarm_consensus.runtime.raft_settings import SNAPSHOT_BYTES_MAX
@@ -296,7 +290,7 @@ class RaftDriver:
         if request_id in self._under_way:
             self._raft.settle(request_id, entry.index, entry.term)
         if outcome is not None:
-            if applied.fresh and isinstance(outcome, Decision):
+            if applied.fresh and type(outcome) is Decision:
                 self._decided(outcome, now_ns, outputs)
             if request_id in self._in_flight:
                 self._deciding.settled(request_id)
@@ -326,7 +320,7 @@ class RaftDriver:
         except MalformedError as error:
             reason = str(error)
         else:
-            if isinstance(command, KeyValueCommand) or format_of(command) <= in_force:
+            if in_force >= NEWEST_FORMAT or format_of(command) <= in_force:
                 return command
             reason = f'{type(command).__name__} is of a format that is not in force'
         # A broken leader wrote it: every robot, of whatever release, passes over it alike.

@@ -8,7 +8,6 @@ What may leave before the disk has it, and what may not, is written in protocols
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import partial
 from random import Random
 from typing import Any, TypeVar
 
@@ -72,6 +71,8 @@ from swarm_consensus.transport.keys import Keys
 from swarm_consensus.transport.signing import Signer, Verifier
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
+# An Enum is slow to give its members, and each request passes here.
+_AGREEMENT = TrafficClass.AGREEMENT
 
 
 class RobotRuntime:
@@ -177,12 +178,7 @@ class RobotRuntime:
         self._requests = Requests()
         self._log_members = LogMembers(config, self._raft)
         self._proposals = Proposals(
-            config,
-            self._raft,
-            self._state,
-            self._request_ids,
-            partial(self._refusal_reason, TrafficClass.LOG),
-            COMMANDS,
+            config, self._raft, self._state, self._request_ids, self._refusal_reason, COMMANDS
         )
         core = Core(
             config=config,
@@ -477,16 +473,16 @@ class RobotRuntime:
 
     def _take(self, item: Input, now_ns: int, outputs: list[Output]) -> bool:
         """Take an input in; returns whether anything may follow from it."""
-        if isinstance(item, FrameArrived):
+        if type(item) is FrameArrived:
             concerned = self._message_dispatcher.frame(item, now_ns, outputs)
             self._stopped = self._message_dispatcher.name_taken
             return concerned
         self._request_dispatcher.take(item, now_ns, outputs)
         return True
 
-    def _refusal_reason(self, of_class: TrafficClass) -> str:
+    def _refusal_reason(self, of_class: TrafficClass = TrafficClass.LOG) -> str:
         """Return why this robot takes no proposals that this class would carry; '' if it does."""
-        agreed = of_class is TrafficClass.AGREEMENT
+        agreed = of_class is _AGREEMENT
         if not agreed and (reason := self._log_members.guest_reason or self._admission.outside):
             return reason
         if self._agreed.held if agreed else self._work.held:

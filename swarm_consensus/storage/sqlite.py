@@ -21,13 +21,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 import sqlite3
 import struct
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft import Entry, EntryKind, Persist, Snapshot, SnapshotMark
+from swarm_consensus.protocols.values import replace
 from swarm_consensus.storage.chain import link
 from swarm_consensus.storage.database import (
     APPLICATION_ID,
@@ -160,9 +160,6 @@ class SqliteStorage:
         """Make a batch durable; see the port."""
         if persist == _NOTHING and not records:
             return
-        self._alive()
-        with self._typed_errors():
-            stays = require_joined(persist, self._mark, self._state.last_index, self._term_at)
         state, mark = self._state, self._mark
         if persist.hard_state is not None:
             state = replace(state, hard_state=persist.hard_state)
@@ -170,6 +167,7 @@ class SqliteStorage:
         if change is not None:
             state = replace(state, records=change.checksum)
         with self._transaction() as connection:
+            stays = require_joined(persist, mark, state.last_index, self._term_at)
             if change is not None:
                 put_records(connection, change)
             if persist.snapshot is not None:

@@ -220,7 +220,7 @@ class Codec(Generic[MessageT]):
         return kind
 
     def _open(self, item: Any) -> MessageT:
-        if isinstance(item, Unknown):
+        if type(item) is Unknown:
             return item  # type: ignore[return-value]
         try:
             return self._incoming[type(item)][1](item.body)

@@ -184,7 +184,8 @@ class Raft(Outsiders):
         self._ask_change(request_id, voters, learners, self._deadline(deadline_ticks))
 
     def _deadline(self, deadline_ticks: int) -> int:
-        return self._now + max(1, deadline_ticks or self._config.proposal_ticks)
+        ticks = deadline_ticks or self._config.proposal_ticks
+        return self._now + (ticks if ticks > 0 else 1)
 
     def pause(self, appends: bool, pieces: bool) -> None:
         """
