@@ -31,7 +31,7 @@ from swarm_consensus.runtime.audit_events import Vote
 from swarm_consensus.runtime.audit_trail import AuditTrail
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.request_ids import RequestIds
-from swarm_consensus.runtime.sight import Sight
+from swarm_consensus.runtime.sight import Sight, evidence_of
 
 SUBJECT_CHARACTERS_MAX = 256
 # A fused answer is said again when its confidence has moved by this much.
@@ -245,7 +245,7 @@ class DecisionCoordinator:
             # The decision in force stays in force, or the answer was given already.
             return
         missing = self.sight.missing(subject, verdict.voters)
-        reason = f'the deadline passed with evidence of {verdict.robots} robots{missing}'
+        reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
         if verdict.choice:
             reason += f", '{verdict.choice}' in front with {verdict.confidence:.2f}"
         answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
@@ -403,7 +403,7 @@ class DecisionCoordinator:
     def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
         """Return whose evidence an answer lacks that is not sure."""
         missing = self.sight.missing(subject, voters) if status is Status.LOW_CONFIDENCE else ''
-        return f'evidence of {len(voters)} robots{missing}' if missing else ''
+        return evidence_of(len(voters)) + missing if missing else ''
 
 
 def _is_of(decision: Decision, attempt: _Attempt) -> bool:

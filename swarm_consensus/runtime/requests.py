@@ -14,6 +14,7 @@ from swarm_consensus.decision.subjects import View
 from swarm_consensus.decision.types import Decision, Level, Status, no_answer
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.sight import evidence_of
 from swarm_consensus.runtime.subject_events import (
     DecideProgress,
     DecideRequest,
@@ -23,6 +24,7 @@ from swarm_consensus.runtime.subject_events import (
 )
 
 REQUESTS_MAX = 4096
+
 
 @value
 class _Read:
@@ -156,7 +158,7 @@ class Requests:
             waiting_decide = self._decides.pop(key)
             subject = waiting_decide.request.subject
             robots = waiting_decide.told.robots
-            status, reason = Status.UNDECIDED, f'deadline passed, evidence of {len(robots)} robots'
+            status, reason = Status.UNDECIDED, f'deadline passed, {evidence_of(len(robots))}'
             reason += missing(subject, robots)
             status, reason = _why(no_quorum[level(subject)], status, reason)
             outputs.append(DecideResponse(key, no_answer(subject, level(subject), status, reason)))

@@ -430,3 +430,8 @@ def _recent(own: _Own | None, now_ns: int) -> bool:
     if own is None or own.counted_ns is None:
         return False
     return now_ns - own.counted_ns <= RECENT_NS
+
+
+def evidence_of(robots: int) -> str:
+    """Return in words how many robots have evidence."""
+    return f'evidence of {robots} robot{"" if robots == 1 else "s"}'

@@ -292,4 +292,4 @@ def test_decide_ends_at_its_deadline_with_the_reason() -> None:
     decision = swarm.decided(key)
     assert decision is not None
     assert decision.status is Status.UNDECIDED
-    assert decision.reason == 'deadline passed, evidence of 1 robots; none of r2, r3, r4'
+    assert decision.reason == 'deadline passed, evidence of 1 robot; none of r2, r3, r4'

@@ -278,7 +278,7 @@ def test_too_little_evidence_is_undecided_with_the_reason() -> None:
     swarm.run(4.0)
     (told,) = swarm.decisions('r1')
     assert told.status is Status.UNDECIDED
-    assert 'evidence of 1 robots' in told.reason
+    assert 'evidence of 1 robot;' in told.reason
     answer = swarm.decided(wait)
     assert answer is not None
     assert answer.status is Status.UNDECIDED

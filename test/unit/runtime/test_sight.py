@@ -144,7 +144,7 @@ def test_without_enough_evidence_the_answer_names_whose_is_missing() -> None:
     believe(swarm, ['r1'], 10.0)
     said = swarm.decisions('r1')[0]
     assert said.status is Status.UNDECIDED
-    assert said.reason.endswith('with evidence of 1 robots; none of r2, r3, r4 (not heard)')
+    assert said.reason.endswith('with evidence of 1 robot; none of r2, r3, r4 (not heard)')
     assert "; none of r2 (no beliefs about 'animal'), r3" in swarm.decisions('r2')[-1].reason
     answer = swarm.decided(waits)
     assert answer is not None and 'none of' in answer.reason
