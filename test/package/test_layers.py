@@ -15,6 +15,7 @@ import subprocess
 import sys
 
 import pytest
+from swarm_testing.imports import import_statements
 
 PACKAGE = 'swarm_consensus'
 ROOT = Path(__file__).resolve().parents[2]
@@ -118,11 +119,11 @@ def imports_of(text: str, path: Path) -> Iterator[Import]:
     """Give every import of a module, those in functions and under TYPE_CHECKING too."""
     file = path.relative_to(ROOT)
     parts = file.with_suffix('').parts
-    for node in ast.walk(ast.parse(text)):
+    for node in import_statements(text):
         if isinstance(node, ast.Import):
             for name in node.names:
                 yield Import(f'{file}:{node.lineno}', name.name)
-        elif isinstance(node, ast.ImportFrom):
+        else:
             base = list(parts[: len(parts) - node.level]) if node.level else []
             module = '.'.join(base + ([node.module] if node.module else []))
             # `from swarm_consensus.nodes import convert` names a module in its second part.

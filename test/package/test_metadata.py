@@ -18,6 +18,7 @@ from catkin_pkg.changelog import get_changelog_from_path
 from catkin_pkg.package import Package, parse_package
 from packaging.requirements import Requirement
 import pytest
+from swarm_testing.imports import import_statements
 
 ROOT = Path(__file__).resolve().parents[2]
 INTERFACES = ('msg', 'srv', 'action')
@@ -132,7 +133,7 @@ def imported_packages(folder: Path) -> dict[str, str]:
     """Give what is imported from outside the standard library, and one place of each."""
     found: dict[str, str] = {}
     for path in folder.rglob('*.py'):
-        for node in ast.walk(ast.parse(path.read_text())):
+        for node in import_statements(path.read_text()):
             if isinstance(node, ast.Import):
                 modules = [name.name for name in node.names]
             elif isinstance(node, ast.ImportFrom) and not node.level:
