@@ -7,6 +7,7 @@ The order is that of protocols/raft/effects.py. Nothing of the log happens while
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import call
 
 from swarm_consensus.decision.replicated import Applied, ReplicatedState
 from swarm_consensus.decision.types import AnyCommand, Decision, Status, TimeCommand
@@ -86,6 +87,7 @@ class RaftDriver:
         self._lease_clock = lease_clock
         self._features = features
         self._needs_time = [each.needs_time for each in with_own('needs_time', features)]
+        self._asked_index, self._time_needed = -1, False
         self._applied = [feature.applied for feature in with_own('applied', features)]
         self._caught_up = [feature.caught_up for feature in with_own('caught_up', features)]
         self._formats = formats
@@ -134,7 +136,7 @@ class RaftDriver:
         term = self._raft.term if self._raft.role is _LEADER else 0
         clock = self._lease_clock
         # Only the leader counts, so the others need not ask.
-        needed = term > 0 and any(needs_time() for needs_time in self._needs_time)
+        needed = term > 0 and self._is_time_needed()
         elapsed_ms = clock.poll(now_ns, term, needed, leases.time_index)
         if not elapsed_ms or self._held is not None:
             return False
@@ -143,6 +145,13 @@ class RaftDriver:
         clock.proposed(request_id, now_ns, elapsed_ms)
         self._raft.propose(request_id, self._codec.encode(command))
         return True
+
+    def _is_time_needed(self) -> bool:
+        """Return whether something replicated ends by time; only an entry can change that."""
+        if self._asked_index != self._state.index:
+            self._asked_index = self._state.index
+            self._time_needed = any(map(call, self._needs_time))
+        return self._time_needed
 
     def carry_out(self, now_ns: int, outputs: list[Output]) -> None:
         """Carry out what Raft wants, in the order that protocols/raft/effects.py asks for."""

@@ -100,7 +100,10 @@ class _Watch:
 
 
 def _size(events: Collection[Event]) -> int:
-    return sum([len(x.key) + len(x.value) for x in events]) + len(events) * EVENT_OVERHEAD_BYTES
+    size = len(events) * EVENT_OVERHEAD_BYTES
+    for event in events:
+        size += len(event.key) + len(event.value)
+    return size
 
 
 class Watches:
