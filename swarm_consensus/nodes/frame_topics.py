@@ -65,9 +65,6 @@ class FrameTopics:
         # Of the frames that were sent from here, which DDS also delivers here.
         self._own: tuple[int, int, str, int] | None = None
         self._handles = [subscription.handle for subscription in self.subscriptions]
-        self._by_pointer = {handle.pointer: handle for handle in self._handles}
-        # Where the next `take` looks: to ask an empty subscription costs as much as a frame.
-        self._ready = self._handles
         self._alarm = GuardCondition(None, None, node.context)
         with node.context.handle:
             self._wait_set = _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, node.context.handle)
@@ -76,8 +73,7 @@ class FrameTopics:
         """Destroy the entities."""
         self._wait_set.destroy_when_not_in_use()
         self._alarm.destroy()
-        self._handles = self._ready = []
-        self._by_pointer = {}
+        self._handles = []
         for subscription in self.subscriptions:
             self._node.destroy_subscription(subscription)
         for publisher in self._publishers.values():
@@ -99,8 +95,6 @@ class FrameTopics:
                 wait_set.add_subscription(handle)
             wait_set.add_guard_condition(self._alarm.handle)
             wait_set.wait(int(timeout_s * 1e9))
-            ready = wait_set.get_ready_entities('subscription')
-        self._ready = [handle for at, handle in self._by_pointer.items() if at in ready]
 
     def wake(self) -> None:
         """End the wait under way, or else the next one."""
@@ -110,13 +104,11 @@ class FrameTopics:
         """
         Return the frames that are there, the topic of the most urgent classes first.
 
-        Those that came back to their sender are left out, as its guard would do. After `wait` only
-        the topics count that had a frame then.
+        Those that came back to their sender are left out, as its guard would do.
         """
         taken: list[Arrival] = []
         out_of_reach = 0
-        ready, self._ready = self._ready, self._handles
-        for handle in ready:
+        for handle in self._handles:
             while len(taken) + out_of_reach < count_max:
                 found = handle.take_message(FrameMessage, True)
                 if found is None:
