@@ -127,6 +127,14 @@ class Probe:
             time.sleep(0.05)
         time.sleep(0.5)
 
+    def wait_for_believers(self) -> None:
+        """Wait until another node of each robot publishes beliefs."""
+        deadline = time.monotonic() + 60
+        while any(self._node.count_publishers(f'/{name}/belief') < 2 for name in self._names):
+            if time.monotonic() > deadline:
+                raise RuntimeError('an inference node did not start within 60 s')
+            time.sleep(0.1)
+
     def measure(self, number: int) -> float:
         """Return the seconds from the first belief to the last robot's decision."""
         subject = f'sign/{number}'

@@ -37,6 +37,8 @@ def rows() -> list[dict[str, Any]]:
                 probe = Probe(swarm.names)
                 try:
                     probe.wait_until_ready()
+                    # Else the end of their start would count as idling.
+                    probe.wait_for_believers()
                 finally:
                     probe.close()
             finally:
