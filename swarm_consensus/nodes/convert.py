@@ -74,25 +74,25 @@ def frame_from_message(message: FrameMessage) -> FrameArrived:
 
 def decision_to_message(decision: Decision, stamp: Time) -> DecisionMessage:
     """Return the message that carries a decision, known at `stamp`."""
-    message = DecisionMessage()
-    message.stamp = stamp
-    message.subject = decision.subject
-    message.revision = decision.revision
-    message.choice = decision.choice
-    message.value = array('B', decision.value)
-    message.confidence = decision.confidence
-    message.level = int(decision.level)
-    message.status = int(decision.status)
-    message.index = decision.index
-    message.term = decision.term
-    message.proposer = decision.proposer
-    message.voters = list(decision.voters)
-    message.latency = decision.latency_s
-    message.reason = decision.reason
-    message.robots = decision.robots
-    message.oldest_age = decision.oldest_age_s
-    message.spread = decision.spread
-    return message
+    return DecisionMessage(
+        stamp=stamp,
+        subject=decision.subject,
+        revision=decision.revision,
+        choice=decision.choice,
+        value=array('B', decision.value),
+        confidence=decision.confidence,
+        level=int(decision.level),
+        status=int(decision.status),
+        index=decision.index,
+        term=decision.term,
+        proposer=decision.proposer,
+        voters=list(decision.voters),
+        latency=decision.latency_s,
+        reason=decision.reason,
+        robots=decision.robots,
+        oldest_age=decision.oldest_age_s,
+        spread=decision.spread,
+    )
 
 
 def decision_from_message(message: DecisionMessage) -> Decision:

@@ -209,6 +209,14 @@ class DecisionCoordinator:
             return self._fused.get(subject)
         return self._state.ledger.current(subject)
 
+    def waits(self, subject: str) -> bool:
+        """
+        Return whether a follower may leave new evidence on a subject to its next tick.
+
+        Before the first decision it could only wait for the leader, which is mostly done by then.
+        """
+        return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
+
     def evaluate(
         self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
     ) -> tuple[list[Command], list[Decision]]:

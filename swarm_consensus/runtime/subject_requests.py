@@ -190,10 +190,12 @@ class SubjectRequests(Feature):
         subjects: Collection[str] = self._deciding.open if ticked else self._touched
         if not subjects:
             return
+        leads = self._raft.leader == self._config.robot
+        if not (ticked or leads or self._requests.any) and all(map(self._deciding.waits, subjects)):
+            return
         members = self._members
         present = self._evidence.present(members.alive(now_ns), members.left)
         alive = self._log_members.among(present)
-        leads = self._raft.leader == self._config.robot
         proposals, decisions = self._deciding.evaluate(subjects, now_ns, alive, leads)
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)

@@ -73,6 +73,23 @@ def test_other_robots_decide_when_the_leader_sees_nothing() -> None:
     assert [d.choice for d in swarm.decisions(leader)] == ['cat']
 
 
+def test_followers_propose_within_a_tick_of_their_patience(monkeypatch) -> None:
+    """The leader judges nothing here."""
+    swarm = Swarm(3)
+    leader = swarm.elect()
+    runtime = swarm.world.runtime(leader)
+    monkeypatch.setattr(runtime._deciding, 'evaluate', lambda *_: ([], []))
+    for robot in swarm.robots:
+        swarm.believe(robot, 0.9, 0.05, 0.05, subject='animal/1')
+    config = runtime._config
+    swarm.run(config.propose_patience_ns * 1e-9)
+    assert not swarm.decisions(leader)
+    # A tick to look at the evidence, one to see that the patience is over, and the radio.
+    swarm.run(2.5 * config.tick_ns * 1e-9)
+    (decision,) = swarm.decisions(leader)
+    assert decision.choice == 'cat' and decision.proposer != leader
+
+
 def test_proposals_from_any_robot_and_linearizable_reads() -> None:
     """A read after an acknowledged proposal sees it, wherever it is asked."""
     swarm = Swarm(3)
