@@ -54,6 +54,9 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
             from swarm_consensus.cli._object_replay import last_map
 
             lines += ['  its map of objects in the end:', *last_map(found.object_pages)]
+    if found.other_release:
+        damage = [f'  DAMAGED behind that: {found.damage}'] if found.damage else []
+        return [*lines, *damage, '  READ, NOT RUN AGAIN: only the release that recorded it can']
     if found.damage:
         return [
             *lines,
@@ -120,5 +123,6 @@ def run(arguments: argparse.Namespace) -> int:
             worst = 2
             continue
         print('\n'.join(describe(found, arguments.quiet)))
-        worst = max(worst, 2 if found.damage else int(found.divergence is not None))
+        differs = found.other_release or found.divergence is not None
+        worst = max(worst, 2 if found.damage else int(differs))
     return worst

@@ -130,9 +130,12 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     Return what makes the runtime of a recorded robot again.
 
     :param keys_folder: with the keys of the robot; None: where they were.
+    :raises OtherRelease: settings are missing.
     :raises ValueError: the settings are those of no robot of this version.
     :raises KeysError: the keys are not there, or not those.
     """
+    from swarm_consensus.recording.replay import OtherRelease
+
     values = dict(begun.settings)
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
@@ -140,9 +143,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         config, keys = robot_from(values)
         missions = registry_from(values)
     except KeyError as error:
-        raise ValueError(
-            f'another release recorded it, which had no parameter {error}: replay it with that one'
-        ) from None
+        raise OtherRelease(f'it had no parameter {error}') from None
 
     def make(
         clock: Clock, transport: Transport, storage: Storage, random: Random

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -14,6 +15,7 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.recording.recorder import FORMAT, VALUES, Call, Make
 from swarm_consensus.recording.tape import Sent, sent
+from swarm_consensus.recording.told import decision_in
 from swarm_consensus.recording.values import ValueFormError
 from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES
@@ -83,6 +85,7 @@ class Replayed:
     :param divergence: None: everything is the same.
     :param damage: what is wrong with the file, which was replayed up to there; '': nothing.
     :param object_pages: of the map of objects, in the order in which they were there.
+    :param other_release: another one recorded it, so it was read and not run again.
     """
 
     robot: str
@@ -95,6 +98,11 @@ class Replayed:
     divergence: Divergence | None
     damage: str = ''
     object_pages: tuple[ObjectPage, ...] = ()
+    other_release: bool = False
+
+
+class OtherRelease(ValueError):
+    """Another release made a recording; this one would send other frames."""
 
 
 class _Other(Exception):
@@ -172,7 +180,8 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     """
     Run a recording again until its end or to where it is damaged, or something is not the same.
 
-    :param make: gives, for the beginning of the recording, what makes the runtime.
+    :param make: gives, for the beginning of the recording, what makes the runtime. Where it raises
+        `OtherRelease`, the recording is only read.
     :raises JournalError: the file is no recording, or damaged at its beginning.
     :raises OSError: it cannot be read.
     """
@@ -181,6 +190,10 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     if first is None:
         raise JournalError(f'{path}: nothing is recorded in it')
     begun = _begun(path, first)
+    try:
+        make_runtime = make(begun)
+    except OtherRelease:
+        return _read(path, begun, first, calls)
     world = _World()
     random = Random(begun.seed)
     start_ns = now_ns = first[1][0] if first[1] else 0
@@ -192,16 +205,14 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     damage = ''
     try:
         world.begin(first[1], first[2])
-        runtime = make(begun)(world, world, world, random)
+        runtime = make_runtime(world, world, world, random)
         world.stand_in = runtime.stand_in
         _compare(world, first)
         for number, recorded in enumerate(calls, start=1):
-            try:
+            with _naming(path, number):
                 call, times, full, _, *more = recorded
                 call = Call(call)
                 inputs = [VALUES.value(item) for item in more[0]] if call is Call.STEP else []
-            except (ValueError, TypeError, IndexError) as error:
-                raise JournalError(f'{path}: call {number} is none: {error}') from None
             now_ns = times[-1] if times else now_ns
             # Recordings of earlier releases do not have the last one.
             world.begin(times, full, more[2] if len(more) > 2 else ())
@@ -237,6 +248,40 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
         damage,
         tuple(pages),
     )
+
+
+def _read(path: Path, begun: Begun, first: Any, calls: Iterator[Any]) -> Replayed:
+    """Return what a robot did by its recording alone."""
+    start_ns = now_ns = first[1][0] if first[1] else 0
+    number = frames = 0
+    decisions: list[Decision] = []
+    call, damage = Call.BEGIN, ''
+    try:
+        for number, recorded in enumerate(calls, start=1):
+            with _naming(path, number):
+                call, times, _, sent_frames, *more = recorded
+                call = Call(call)
+                now_ns = times[-1] if times else now_ns
+                frames += len(sent_frames)
+                if call is Call.STEP:
+                    decisions += filter(None, map(decision_in, map(_named_as_now, more[1])))
+    except JournalDamaged as error:
+        damage = str(error)
+    seconds, whole = (now_ns - start_ns) / SECOND, call is Call.FAREWELL
+    return Replayed(
+        *(begun.robot, begun.incarnation, number, seconds, frames, tuple(decisions), whole, None),
+        damage=damage,
+        other_release=True,
+    )
+
+
+@contextmanager
+def _naming(path: Path, number: int) -> Iterator[None]:
+    """Say which call of a recording cannot be read."""
+    try:
+        yield
+    except (ValueError, TypeError, IndexError) as error:
+        raise JournalError(f'{path}: call {number} is none: {error}') from None
 
 
 def _object_pages(begun: Begun, values: Iterable[Input | Output]) -> Iterator[ObjectPage]:

@@ -18,9 +18,10 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
+from swarm_consensus.cli.main import main
 from swarm_consensus.decision.types import Level
 from swarm_consensus.missions import Mission, Registry
-from swarm_consensus.nodes.recording import CODES, code_of, registry_from
+from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.crdt import Action, Operation
 from swarm_consensus.protocols.keyvalue import Put
@@ -391,6 +392,23 @@ def test_recordings_of_the_first_release_are_read(tmp_path: Path) -> None:
             writer.add_message(channel, 0, head + packed, 0, number)
         writer.finish()
     assert list(read_journal(path)) == [[1], [2]]
+
+
+def test_a_recording_of_another_release_is_read_and_not_run(tmp_path, monkeypatch, capsys) -> None:
+    """The settings of these lack parameters, as those of the first release do."""
+    studio = Studio(tmp_path, monkeypatch)
+    leader = studio.swarm.elect()
+    subject = 'animal/it\'s "<Level.FUSED: 1>"'
+    for robot in studio.swarm.robots:
+        studio.swarm.believe(robot, 0.9, 0.05, 0.05, subject=subject)
+    studio.swarm.run(1.0)
+    studio.swarm.world.runtime(leader).close()
+    path = next(path for path, config in studio.configs.items() if config.robot == leader)
+    again, read = studio.replay(path), replay(path, runtime_maker)
+    assert [decision.subject for decision in read.decisions] == [subject]
+    assert read == replace(again, other_release=True)
+    assert main(['replay', str(path)]) == 1
+    assert 'READ, NOT RUN AGAIN' in capsys.readouterr().out
 
 
 def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) -> None:
