@@ -111,6 +111,7 @@ _BUILD = (
 _RUNTIME = (
     'cryptography >= 41.0',
     'cyclonedds >= 11.0.1',  # since then it bears the type descriptions of Fast DDS
+    'ml_dtypes >= 0.2, != 0.7.0',  # of onnx; 0.7.0 adds 2 s to the start of an inference node
     'msgspec >= 0.18.6',
     'numpy >= 1.26',
     'onnx >= 1.15',
