@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -176,6 +177,64 @@ class _World:
         pass
 
 
+class _Calls:
+    """
+    The calls of a recording, up to its end or to where it is damaged.
+
+    :ivar first: the call that begins it, which is not among them.
+    :ivar number: of the call that was given last.
+    :ivar seconds: from the beginning to that call.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._journal = read_journal(path)
+        self.first: Any = next(self._journal, None)
+        if self.first is None:
+            raise JournalError(f'{path}: nothing is recorded in it')
+        self.begun = _begun(path, self.first)
+        self.number = 0
+        self.seconds = 0.0
+        self._last = Call.BEGIN
+        self._damage = ''
+
+    def __iter__(self) -> Iterator[tuple[Call, Any]]:
+        start_ns = self.first[1][0] if self.first[1] else 0
+        try:
+            for recorded in self._journal:
+                self.number += 1
+                with self.naming():
+                    call, times, *_ = recorded
+                    self._last = Call(call)
+                    if times:
+                        self.seconds = (times[-1] - start_ns) / SECOND
+                yield self._last, recorded
+        except JournalDamaged as error:
+            self._damage = str(error)
+
+    @contextmanager
+    def naming(self) -> Iterator[None]:
+        """Say which call cannot be read."""
+        try:
+            yield
+        except (ValueError, TypeError, IndexError) as error:
+            raise JournalError(f'{self._path}: call {self.number} is none: {error}') from None
+
+    def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
+        """Return what came of the calls so far."""
+        return Replayed(
+            self.begun.robot,
+            self.begun.incarnation,
+            self.number,
+            self.seconds,
+            frames,
+            tuple(decisions),
+            whole=self._last is Call.FAREWELL,
+            divergence=None,
+            damage=self._damage,
+        )
+
+
 def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     """
     Run a recording again until its end or to where it is damaged, or something is not the same.
@@ -185,35 +244,25 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     :raises JournalError: the file is no recording, or damaged at its beginning.
     :raises OSError: it cannot be read.
     """
-    calls = read_journal(path)
-    first = next(calls, None)
-    if first is None:
-        raise JournalError(f'{path}: nothing is recorded in it')
-    begun = _begun(path, first)
+    calls = _Calls(path)
     try:
-        make_runtime = make(begun)
+        make_runtime = make(calls.begun)
     except OtherRelease:
-        return _read(path, begun, first, calls)
+        return _read(calls)
     world = _World()
-    random = Random(begun.seed)
-    start_ns = now_ns = first[1][0] if first[1] else 0
-    number = frames = 0
+    frames = 0
     decisions: list[Decision] = []
     pages: list[ObjectPage] = []
-    call = Call.BEGIN
     divergence = None
-    damage = ''
     try:
-        world.begin(first[1], first[2])
-        runtime = make_runtime(world, world, world, random)
+        world.begin(calls.first[1], calls.first[2])
+        runtime = make_runtime(world, world, world, Random(calls.begun.seed))
         world.stand_in = runtime.stand_in
-        _compare(world, first)
-        for number, recorded in enumerate(calls, start=1):
-            with _naming(path, number):
-                call, times, full, _, *more = recorded
-                call = Call(call)
+        _compare(world, calls.first)
+        for call, recorded in calls:
+            with calls.naming():
+                _, times, full, _, *more = recorded
                 inputs = [VALUES.value(item) for item in more[0]] if call is Call.STEP else []
-            now_ns = times[-1] if times else now_ns
             # Recordings of earlier releases do not have the last one.
             world.begin(times, full, more[2] if len(more) > 2 else ())
             outputs: list[Output] = []
@@ -229,59 +278,26 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
             if call is Call.STEP:
                 _compare_outputs(more[1], outputs)
             _compare(world, recorded)
-            pages += _object_pages(begun, (*inputs, *outputs))
+            pages += _object_pages(calls.begun, (*inputs, *outputs))
             decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
     except _Other as other:
-        seconds = (now_ns - start_ns) / SECOND
-        divergence = Divergence(number, seconds, other.what, other.recorded, other.replayed)
-    except JournalDamaged as error:
-        damage = str(error)
-    return Replayed(
-        begun.robot,
-        begun.incarnation,
-        number,
-        (now_ns - start_ns) / SECOND,
-        frames,
-        tuple(decisions),
-        call is Call.FAREWELL,
-        divergence,
-        damage,
-        tuple(pages),
-    )
+        divergence = Divergence(
+            calls.number, calls.seconds, other.what, other.recorded, other.replayed
+        )
+    return replace(calls.result(frames, decisions), divergence=divergence, object_pages=(*pages,))
 
 
-def _read(path: Path, begun: Begun, first: Any, calls: Iterator[Any]) -> Replayed:
+def _read(calls: _Calls) -> Replayed:
     """Return what a robot did by its recording alone."""
-    start_ns = now_ns = first[1][0] if first[1] else 0
-    number = frames = 0
+    frames = 0
     decisions: list[Decision] = []
-    call, damage = Call.BEGIN, ''
-    try:
-        for number, recorded in enumerate(calls, start=1):
-            with _naming(path, number):
-                call, times, _, sent_frames, *more = recorded
-                call = Call(call)
-                now_ns = times[-1] if times else now_ns
-                frames += len(sent_frames)
-                if call is Call.STEP:
-                    decisions += filter(None, map(decision_in, map(_named_as_now, more[1])))
-    except JournalDamaged as error:
-        damage = str(error)
-    seconds, whole = (now_ns - start_ns) / SECOND, call is Call.FAREWELL
-    return Replayed(
-        *(begun.robot, begun.incarnation, number, seconds, frames, tuple(decisions), whole, None),
-        damage=damage,
-        other_release=True,
-    )
-
-
-@contextmanager
-def _naming(path: Path, number: int) -> Iterator[None]:
-    """Say which call of a recording cannot be read."""
-    try:
-        yield
-    except (ValueError, TypeError, IndexError) as error:
-        raise JournalError(f'{path}: call {number} is none: {error}') from None
+    for call, recorded in calls:
+        with calls.naming():
+            _, _, _, sent_frames, *more = recorded
+            frames += len(sent_frames)
+            if call is Call.STEP:
+                decisions += filter(None, map(decision_in, map(_named_as_now, more[1])))
+    return replace(calls.result(frames, decisions), other_release=True)
 
 
 def _object_pages(begun: Begun, values: Iterable[Input | Output]) -> Iterator[ObjectPage]:
