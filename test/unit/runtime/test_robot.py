@@ -62,8 +62,7 @@ def test_the_sum_of_weak_evidence_decides() -> None:
     assert decision.confidence == pytest.approx(expected / (expected + rest))
 
 
-def test_other_robots_decide_when_the_leader_sees_nothing() -> None:
-    """A leader that gets no evidence, not even by radio, does not block the swarm."""
+def test_a_leader_that_sees_nothing_decides_by_what_the_others_see() -> None:
     swarm = Swarm(3)
     leader = swarm.elect()
     others = [robot for robot in swarm.robots if robot != leader]
