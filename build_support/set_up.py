@@ -42,6 +42,8 @@ COPIED = ('launch', 'config', 'models', 'worlds')
 KEPT = 8
 # Tells setup.py where its staging folder is kept, and taken from.
 KEPT_VARIABLE = 'SWARM_CONSENSUS_KEPT_BUILD'
+# The pip that comes with Python 3.11 takes twice as long over our 200 packages.
+PIP = 'pip >= 25.1'
 
 # What to do, by what the log of a failed step says. The first that matches is shown.
 REMEDIES: tuple[tuple[str, str], ...] = (
@@ -341,7 +343,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
             copy()
         return
     check_machine()
-    steps = (not record) + bool(missing) + stale
+    steps = 2 * (not record) + bool(missing) + stale
     progress = Progress(steps)
     what = 'Bringing up to date' if record else 'Setting up, which happens once:'
     print(f'{what} {folder.name} with ROS 2 {ros}', flush=True)
@@ -351,9 +353,11 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
     if not record:
         make = [sys.executable, '-m', 'venv', '--clear', str(folder)]
         log.run('making a virtual environment', make, site_packages)
+        log.run('fetching pip', [*pip, PIP], site_packages)
         record = {'ros': ros, 'python': sys.version, 'installed': [], 'compiled': ''}
     if missing:
-        fetch = [*pip, '--progress-bar', 'off', *needed]
+        # Python compiles a module at its first import, and most are never imported.
+        fetch = [*pip, '--no-compile', '--progress-bar', 'off', *needed]
         log.run('fetching packages', fetch, site_packages)
         record['installed'] = sorted({*record['installed'], *needed})
         save()

@@ -79,16 +79,24 @@ def source(
 def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
     """A plain environment that has the package installed, and all it depends on."""
     folder = source.parent / 'venv'
-    checked(sys.executable, '-m', 'venv', folder)
-    pip = (folder / 'bin' / 'python', '-m', 'pip', '--disable-pip-version-check', '--no-input')
+    inside = folder / 'bin' / 'python'
+    if 'SWARM_CONSENSUS_KEPT_BUILD' in interfaces:
+        # The pip of the set-up is faster. The long test takes the one that comes with Python.
+        checked(sys.executable, '-m', 'venv', '--without-pip', folder)
+        pip = (sys.executable, '-m', 'pip', '--python', inside)
+    else:
+        checked(sys.executable, '-m', 'venv', folder)
+        pip = (inside, '-m', 'pip')
+    pip += ('--disable-pip-version-check', '--no-input')
     probe = (*pip, 'download', '--quiet', '--no-deps', '--dest', source.parent / 'probe')
     reached = run(*probe, 'ros-wheels-bootstrapper')
     if reached.returncode:
         last = (reached.stdout.strip().splitlines() or [''])[-1]
         pytest.skip(f'the package index is not reachable: {last}')
-    # What is compiled ahead of its first import would hide what the wheel itself brings.
+    # What is compiled ahead of its first import would hide what the wheel itself brings. As a
+    # variable, this also reaches the pip that installs the tools of the build.
     environment = without_bootstrap() | parsed_interfaces(repository) | interfaces
-    checked(*pip, 'install', '--no-compile', source, env=environment)
+    checked(*pip, 'install', source, env=environment | {'PIP_COMPILE': '0'})
     checked(*pip, 'check')
     return folder
 
