@@ -15,8 +15,8 @@ from swarm_consensus.simulation.event_log.storm import run_seed
 
 @seeds(2, soak=20)
 def test_what_enough_robots_have_outlives_all_others(seed: int) -> None:
-    # The storm raises where a record is lost, or a robot cannot write again after a loss of disks.
-    assert run_seed(seed).losses > 0
+    report = run_seed(seed)
+    assert report.records >= 2 * report.robots and report.losses > 0
 
 
 def test_a_robot_that_catches_up_takes_what_is_left_and_holds_up_nothing() -> None:
