@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
+from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, ReliabilityPolicy
 
@@ -78,17 +79,24 @@ class MatchedSubscription:
         if terms == self._terms:
             return
         self.destroy()
-        self._terms = terms
         kind = self._kinds[name]
-        self._subscription = self._node.create_subscription(
-            kind,
-            self._topic,
-            lambda data: self._take(kind, data),
-            qos,
-            callback_group=self._group,
-            event_callbacks=NO_EVENTS,
-            raw=True,
-        )
+        try:
+            self._subscription = self._node.create_subscription(
+                kind,
+                self._topic,
+                lambda data: self._take(kind, data),
+                qos,
+                callback_group=self._group,
+                event_callbacks=NO_EVENTS,
+                raw=True,
+            )
+        except rclpy_implementation.RCLError as error:
+            # Fast DDS has one type for a topic, and EventsExecutor holds the subscription to the
+            # old one until its next turn. The next look tries again.
+            text = f'{self._name} cannot be taken as {name} yet: {error}'
+            self._problems.add(PerceptionError('bad_topic', text))
+            return
+        self._terms = terms
 
     def destroy(self) -> None:
         """Unsubscribe."""
