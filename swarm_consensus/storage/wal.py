@@ -16,8 +16,12 @@ The format is https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 import struct
+
+import numpy as np
+from numpy.typing import NDArray
 
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.errors import StorageDamaged
@@ -148,8 +152,17 @@ def _frames(data: bytes) -> Iterator[_Frame]:
 
 
 def _checksum(data: bytes, order: str, sum_0: int, sum_1: int) -> tuple[int, int]:
-    words = struct.unpack(f'{order}{len(data) // 4}I', data)
-    for place in range(0, len(words), 2):
-        sum_0 = (sum_0 + words[place] + sum_1) & _WORD_MASK
-        sum_1 = (sum_1 + words[place + 1] + sum_0) & _WORD_MASK
-    return sum_0, sum_1
+    """Return SQLite's checksum: each sum is the two before it plus the next word, modulo 2**32."""
+    words = np.frombuffer(data, f'{order}u4').astype(np.uint32)
+    words[:2] += np.array([(sum_0 + sum_1) & _WORD_MASK, sum_1], np.uint32)
+    weights = _weights(len(words))
+    return int(words[:-1] @ weights[1:]), int(words @ weights)
+
+
+@cache
+def _weights(count: int) -> NDArray[np.uint32]:
+    """Return how often each of `count` words is in the last sum: Fibonacci numbers, falling."""
+    numbers = [1, 1]
+    while len(numbers) < count:
+        numbers.append((numbers[-2] + numbers[-1]) & _WORD_MASK)
+    return np.array(numbers[::-1], np.uint32)
