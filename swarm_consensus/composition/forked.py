@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 import ctypes
 import gc
 import importlib
+import inspect
 import io
 import json
 import os
@@ -35,10 +36,13 @@ PRELOADED = (
     'swarm_consensus.composition.given_parameters',
     'swarm_consensus.composition.middleware',
     'swarm_consensus.composition.subject_parameters',
-    'swarm_consensus.transport.key_files',
+    'swarm_consensus.memory.worker',
+    'swarm_consensus.nodes.consensus_settings',
+    'swarm_consensus.nodes.convert',
     'swarm_consensus.msg',
     'swarm_consensus.srv',
     'swarm_consensus.action',
+    'ament_index_python',
     'diagnostic_msgs.msg',
     'lifecycle_msgs.msg',
     'lifecycle_msgs.srv',
@@ -48,6 +52,8 @@ PRELOADED = (
     # Types are loaded by it, and it imports the generator of interfaces.
     'rosidl_generator_py',
     'service_msgs.msg',
+    'std_msgs.msg',
+    'type_description_interfaces.msg',
     'type_description_interfaces.srv',
     'unique_identifier_msgs.msg',
 )
@@ -66,6 +72,8 @@ def serve(descriptor: int) -> Callable[[], object]:
         importlib.import_module(name)
     # It looks through all that is installed, once a process.
     middleware.use_profile({})
+    # The first line that rclpy logs has `inspect` resolve the path of every module, and keep it.
+    inspect.getmodule(inspect.currentframe())
     gc.freeze()
     with socket.socket(fileno=descriptor) as requests:
         while True:
