@@ -63,6 +63,8 @@ def collected_garbage() -> Iterator[None]:
     """What the finalizers of one file of tests print does not reach the output of the next."""
     yield
     gc.collect()
+    # What outlives a file of tests stays, and is not searched again after each of the others.
+    gc.freeze()
 
 
 @pytest.fixture

@@ -85,8 +85,9 @@ async def ask(client: SwarmClient, twin: AsyncioSwarmClient) -> None:
 def test_a_type_checker_sees_wrong_arguments_of_both(tmp_path: Path) -> None:
     program = tmp_path / 'program.py'
     program.write_text(PROGRAM)
+    # With the options of `make lint`, so that its cache serves.
     checked = subprocess.run(
-        [sys.executable, '-m', 'mypy', '--strict', str(program)],
+        [sys.executable, '-m', 'mypy', '--strict', '--allow-subclassing-any', str(program)],
         capture_output=True, text=True, cwd=ROOT,
     )  # fmt: skip
     found = re.findall(r'program\.py:(\d+): error: .*\[([\w-]+)\]', checked.stdout)
