@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited, iterated
-from swarm_consensus.client.values import Leadership, Members, leadership_from, members_from
+from swarm_consensus.client.values import Leadership, Members
 from swarm_consensus.client.watches import Stream, Watch
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SwarmStatus
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ChangeMembership, TransferLeadership
 
@@ -99,7 +101,7 @@ class AdministrationMethods(ClientMethods):
             TransferLeadership,
             'transfer_leadership',
             TransferLeadership.Request(target=target),
-            convert=leadership_from,
+            convert=partial(from_message, Leadership),
             otherwise=lambda why: Leadership(Status.UNKNOWN, why, ''),
             timeout=timeout,
         )
@@ -118,7 +120,7 @@ class AdministrationMethods(ClientMethods):
             ChangeMembership,
             'change_membership',
             ChangeMembership.Request(voters=list(voters), learners=list(learners)),
-            convert=members_from,
+            convert=partial(from_message, Members),
             otherwise=lambda why: Members(Status.UNKNOWN, why, (), ()),
             timeout=timeout,
         )

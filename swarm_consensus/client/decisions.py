@@ -19,7 +19,6 @@ from swarm_consensus.client.values import (
     Progress,
     Reading,
     decision_from,
-    progress_from,
     reading_from,
     with_stamp,
 )
@@ -28,6 +27,7 @@ from swarm_consensus.decision.types import ANY_REVISION, Level, Status, no_answe
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.nodes.convert import status_from_message
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.runtime.events import RobotStatus
 from swarm_consensus.srv import Propose, Read
 
@@ -98,7 +98,7 @@ class DecisionMethods(ClientMethods):
             tell = on_progress
 
             def feedback(message: Decide.Feedback) -> None:
-                tell(progress_from(message))
+                tell(from_message(Progress, message))
 
         return self._connection.run(
             Decide,

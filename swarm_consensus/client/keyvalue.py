@@ -14,7 +14,6 @@ from swarm_consensus.client.keyvalue_values import (
     KeyRange,
     key_change_from,
     key_range_from,
-    transaction_from,
 )
 from swarm_consensus.client.locks import Election, Lock
 from swarm_consensus.client.methods import ClientMethods
@@ -155,7 +154,7 @@ class KeyValueMethods(ClientMethods):
                 operations=list(changes.values()),
                 request_id=self._connection.request_id(request_id),
             ),
-            convert=transaction_from,
+            convert=key_change_from,
             otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )

@@ -7,7 +7,7 @@ from enum import IntEnum
 from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
-from swarm_consensus.nodes.keyvalue_convert import item_from_message
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.protocols.keyvalue import Item, ResultStatus
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import KeyValue, Range, Transaction
@@ -39,39 +39,15 @@ class KeyChange(Outcome):
     ttl: float = 0.0
 
 
-def key_change_from(response: KeyValue.Response) -> KeyChange:
+def key_change_from(response: KeyValue.Response | Transaction.Response) -> KeyChange:
     """
-    Return what the `KeyValue` service answered.
+    Return what the `KeyValue` or `Transaction` service answered.
 
     :raises ValueError: a status or result that this version does not know.
     """
     no_result = response.result == KeyValue.Response.NOT_ASKED
-    return KeyChange(
-        status=Status(response.status),
-        reason=response.reason,
-        result=None if no_result else ResultStatus(response.result),
-        index=response.index,
-        version=response.version,
-        modified_index=response.modified_index,
-        lease=response.lease,
-        ttl=response.ttl,
-    )
-
-
-def transaction_from(response: Transaction.Response) -> KeyChange:
-    """
-    Return what the `Transaction` service answered.
-
-    :raises ValueError: a status or result that this version does not know.
-    """
-    return KeyChange(
-        status=Status(response.status),
-        reason=response.reason,
-        result=ResultStatus(response.result) if response.result else None,
-        index=response.index,
-        version=response.version,
-        modified_index=response.modified_index,
-    )
+    result = None if no_result else ResultStatus(response.result)
+    return from_message(KeyChange, response, result=result)
 
 
 @value
@@ -110,13 +86,7 @@ def key_range_from(response: Range.Response) -> KeyRange:
 
     :raises ValueError: a status that this version does not know.
     """
-    return KeyRange(
-        status=Status(response.status),
-        reason=response.reason,
-        items=tuple(item_from_message(item) for item in response.items),
-        more=response.more,
-        applied_index=response.applied_index,
-    )
+    return from_message(KeyRange, response)
 
 
 class KeyEventKind(IntEnum):
@@ -151,13 +121,7 @@ def key_event_from(message: KeyEventMessage) -> KeyEvent:
 
     :raises ValueError: a kind that this version does not know.
     """
-    return KeyEvent(
-        kind=KeyEventKind(message.kind),
-        key=message.key,
-        value=message.value.tobytes(),
-        version=message.version,
-        index=message.index,
-    )
+    return from_message(KeyEvent, message)
 
 
 class KeyEventFilter:

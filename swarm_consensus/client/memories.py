@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from builtin_interfaces.msg import Time
+
 from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.client.given import carried, octets
 from swarm_consensus.client.methods import ClientMethods
@@ -12,6 +14,7 @@ from swarm_consensus.client.twins import Twin, awaited
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import Recall, Remember
 
@@ -245,35 +248,23 @@ def _texts(given: Sequence[str]) -> list[str]:
     return [carried(each) for each in ([given] if given and isinstance(given, str) else given)]
 
 
-def _set_stamp(stamp: object, seconds: float) -> None:
+def _set_stamp(stamp: Time, seconds: float) -> None:
     """Set a ROS time."""
     if not 0.0 <= seconds < 2**31:
         raise ValueError(f'the time is {seconds}, give s since 1970')
-    stamp.sec = int(seconds)  # type: ignore[attr-defined]
-    stamp.nanosec = int(seconds % 1 * 1e9)  # type: ignore[attr-defined]
+    stamp.sec = int(seconds)
+    stamp.nanosec = int(seconds % 1 * 1e9)
 
 
 def _memories_from(response: Recall.Response) -> MemoryList:
-    memories = [
-        RecalledMemory(
-            robot=each.robot,
-            kind=each.kind,
-            text=each.text,
+    memories = tuple(
+        from_message(
+            RecalledMemory,
+            each,
             time=stamp_to_ns(each.stamp) * 1e-9,
             place=(each.place[0], each.place[1]) if len(each.place) == 2 else None,
-            about=each.about,
-            robots=tuple(each.robots),
-            score=each.score,
-            confidence=each.confidence,
             relations=tuple((edge.name, edge.target) for edge in each.relations),
-            gone=each.gone,
-            picture=bytes(each.picture),
         )
         for each in response.memories
-    ]
-    return MemoryList(
-        *(Status(response.status), response.reason, tuple(memories), tuple(response.answered)),
-        *(tuple(response.silent), tuple(response.by_words), tuple(response.things)),
-        *(response.truncated, tuple(response.skipped), response.sketch_age),
-        tuple(response.rejected),
     )
+    return from_message(MemoryList, response, memories=memories)

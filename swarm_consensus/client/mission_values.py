@@ -7,7 +7,8 @@ import json
 from swarm_consensus.action import RunMission
 from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.decision.types import Status
-from swarm_consensus.msg import MissionEvent, MissionState
+from swarm_consensus.msg import MissionState
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.values import value
@@ -151,34 +152,10 @@ def run_from(result: RunMission.Result) -> MissionRun:
 
 def list_from(response: ListMissions.Response) -> MissionList:
     """Return a page of missions."""
-    return MissionList(
-        Status(response.status),
-        response.reason,
-        tuple(report_from(state) for state in response.missions),
-        tuple(entry_from(event) for event in response.history),
-        response.more,
-    )
-
-
-def entry_from(event: MissionEvent) -> MissionEntry:
-    """Return an event of a history."""
-    return MissionEntry(event.number, event.time, event.kind, event.text)
+    return from_message(MissionList, response, missions=tuple(map(report_from, response.missions)))
 
 
 def report_from(state: MissionState) -> MissionReport:
     """Return how a mission stands."""
-    status = MissionStatus(state.status)
-    return MissionReport(
-        state.mission,
-        state.name,
-        status,
-        state.run,
-        state.worker,
-        state.parent,
-        state.cancel_requested,
-        json.loads(state.result) if status is MissionStatus.COMPLETED else None,
-        state.error,
-        state.reason,
-        tuple(state.under_way),
-        state.history_length,
-    )
+    result = json.loads(state.result) if state.status == MissionStatus.COMPLETED else None
+    return from_message(MissionReport, state, result=result)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 
 from rcl_interfaces.srv import GetParameters
 
@@ -28,6 +29,7 @@ from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
 from swarm_consensus.nodes.message_fields import fit
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.nodes.task_convert import worker_from_message
 from swarm_consensus.protocols.tasks import TaskResultStatus, TaskStatus
 from swarm_consensus.protocols.values import value
@@ -255,7 +257,7 @@ class Tasks(ClientMethods):
                 ended=ended,
                 count_max=count_max,
             ),
-            convert=_list_from,
+            convert=partial(from_message, TaskList),
             otherwise=lambda why: TaskList(Status.UNKNOWN, why),
             timeout=timeout,
         )
@@ -281,7 +283,7 @@ class Tasks(ClientMethods):
             self._connection,
             TaskStateMessage,
             'task_events',
-            _state_from,
+            partial(from_message, TaskState),
             read,
             lambda state: state.task.startswith(prefix),
             name=lambda state: state.task,
@@ -422,25 +424,3 @@ _RESULTS = {
     for kind in (TASKS, TASKS_WITH_DATA)
     for status, reason in kind.reasons.items()
 }
-
-
-def _list_from(response: ListTasks.Response) -> TaskList:
-    tasks = tuple([_state_from(each) for each in response.tasks])
-    return TaskList(Status(response.status), response.reason, response.index, tasks, response.more)
-
-
-def _state_from(message: TaskStateMessage) -> TaskState:
-    return TaskState(
-        message.task,
-        TaskStatus(message.status),
-        message.revision,
-        message.index,
-        message.award,
-        tuple(message.robots),
-        tuple(message.holders),
-        message.failures,
-        message.reason,
-        message.x,
-        message.y,
-        message.z,
-    )

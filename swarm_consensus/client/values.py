@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from dataclasses import fields
 
-from swarm_consensus.action import Decide
 from swarm_consensus.client.answers import Answer
 from swarm_consensus.client.errors import NoAnswerError
 from swarm_consensus.decision import types
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.nodes.convert import decision_from_message, stamp_to_ns
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.protocols.values import value
-from swarm_consensus.srv import ChangeMembership, Read, TransferLeadership
+from swarm_consensus.srv import Read
 
 _DECISION_FIELDS = tuple(field.name for field in fields(types.Decision))
 
@@ -101,15 +101,8 @@ def reading_from(subject: str, response: Read.Response) -> Reading:
 
     :raises ValueError: a level or status that this version does not know.
     """
-    return Reading(
-        subject=subject,
-        status=Status(response.status),
-        reason=response.reason,
-        applied_index=response.applied_index,
-        applied_digest=response.applied_digest,
-        decisions=tuple(decision_from(message) for message in response.decisions),
-        history_from=response.history_from,
-    )
+    decisions = tuple(map(decision_from, response.decisions))
+    return from_message(Reading, response, subject=subject, decisions=decisions)
 
 
 @value
@@ -126,15 +119,6 @@ class Leadership(Answer):
     status: Status
     reason: str
     leader: str
-
-
-def leadership_from(response: TransferLeadership.Response) -> Leadership:
-    """
-    Return what the `TransferLeadership` service answered.
-
-    :raises ValueError: a status that this version does not know.
-    """
-    return Leadership(Status(response.status), response.reason, response.leader)
 
 
 @value
@@ -155,20 +139,6 @@ class Members(Answer):
     learners: tuple[str, ...]
 
 
-def members_from(response: ChangeMembership.Response) -> Members:
-    """
-    Return what the `ChangeMembership` service answered.
-
-    :raises ValueError: a status that this version does not know.
-    """
-    return Members(
-        Status(response.status),
-        response.reason,
-        tuple(response.voters),
-        tuple(response.learners),
-    )
-
-
 @value
 class Progress:
     """
@@ -183,13 +153,3 @@ class Progress:
     leading: str
     confidence: float
     has_quorum: bool
-
-
-def progress_from(feedback: Decide.Feedback) -> Progress:
-    """Return what the `Decide` action reports."""
-    return Progress(
-        robots=tuple(feedback.robots),
-        leading=feedback.leading,
-        confidence=feedback.confidence,
-        has_quorum=feedback.has_quorum,
-    )

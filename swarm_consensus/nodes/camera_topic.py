@@ -7,6 +7,7 @@ from collections.abc import Callable
 from rclpy.serialization import deserialize_message
 from sensor_msgs.msg import CameraInfo
 
+from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.perception.camera import Calibration, Camera
 from swarm_consensus.perception.errors import PerceptionError, Problems
 
@@ -17,18 +18,8 @@ STAMP_END = 12
 def calibration_from_message(message: CameraInfo) -> Calibration:
     """Return the numbers of a message."""
     roi = message.roi
-    return Calibration(
-        width=message.width,
-        height=message.height,
-        distortion_model=message.distortion_model,
-        d=tuple(message.d),
-        k=tuple(message.k),
-        r=tuple(message.r),
-        p=tuple(message.p),
-        binning_x=message.binning_x,
-        binning_y=message.binning_y,
-        roi=(roi.x_offset, roi.y_offset, roi.width, roi.height),
-    )
+    region = (roi.x_offset, roi.y_offset, roi.width, roi.height)
+    return from_message(Calibration, message, roi=region)
 
 
 def camera_taker(

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from pathlib import Path
 import re
+from typing import Any
 
-from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.stream_parameters import stream_parameter_name
 from swarm_consensus.composition.subject_parameters import (
     SUBJECT_PARAMETERS,
@@ -20,12 +20,13 @@ from swarm_consensus.decision.rule_names import is_entry_point, rule_problem
 from swarm_consensus.decision.tolerance import Tolerance, tolerance
 from swarm_consensus.decision.types import Gossip, Level
 from swarm_consensus.nodes.model_worker import SharedModel
+from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
 from swarm_consensus.nodes.task_settings import task_settings_from
 from swarm_consensus.protocols.model_exchange.blobs import CHUNK_BYTES
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.model_exchange.merge import Rule, RuleKind
 from swarm_consensus.protocols.model_exchange.quantise import Encoding
-from swarm_consensus.runtime.config import RuntimeConfig
+from swarm_consensus.runtime.config import TIME_PERIOD_NS, RuntimeConfig
 from swarm_consensus.runtime.events import Tuned
 from swarm_consensus.runtime.model_messages import NAME_CHARACTERS_MAX
 from swarm_consensus.storage import OnDamage, default_folder, robot_folder
@@ -40,12 +41,7 @@ CHUNK_OVERHEAD_BYTES = 500
 LEVELS = {'fused': Level.FUSED, 'agreed': Level.AGREED, 'committed': Level.COMMITTED}
 
 
-def nanoseconds(seconds: Value) -> int:
-    """Return a parameter in seconds as whole nanoseconds."""
-    return round(float(seconds) * 1e9)  # type: ignore[arg-type]
-
-
-def robot_from(values: Mapping[str, Value]) -> tuple[RuntimeConfig, Keys | None]:
+def robot_from(values: Mapping[str, Any]) -> tuple[RuntimeConfig, Keys | None]:
     """
     Return the settings of a robot's runtime, and its keys if the swarm has some.
 
@@ -54,7 +50,7 @@ def robot_from(values: Mapping[str, Value]) -> tuple[RuntimeConfig, Keys | None]
     :raises KeysError: keys that cannot be used.
     :raises KeyError: a parameter is not among them.
     """
-    robots = len(values['robots'])  # type: ignore[arg-type]
+    robots = len(values['robots'])
     policies = tuple(
         policy_from(
             name,
@@ -64,7 +60,7 @@ def robot_from(values: Mapping[str, Value]) -> tuple[RuntimeConfig, Keys | None]
             },
             robots,
         )
-        for name in map(str, values['subjects'])  # type: ignore[arg-type]
+        for name in map(str, values['subjects'])
     )
     keys = keys_from(values)
     config = config_from(values, policies, has_keys=keys is not None)
@@ -73,7 +69,7 @@ def robot_from(values: Mapping[str, Value]) -> tuple[RuntimeConfig, Keys | None]
     return config, keys
 
 
-def policy_from(name: str, values: Mapping[str, Value], robots: int) -> Policy:
+def policy_from(name: str, values: Mapping[str, Any], robots: int) -> Policy:
     """
     Return the policy of a subject.
 
@@ -81,7 +77,7 @@ def policy_from(name: str, values: Mapping[str, Value], robots: int) -> Policy:
     :param robots: size of the swarm.
     :raises ValueError: what to change, naming the subject.
     """
-    labels = tuple(map(str, values['labels']))  # type: ignore[arg-type]
+    labels = tuple(map(str, values['labels']))
     if len(set(labels)) != len(labels):
         raise ValueError(f'subject.{name}.labels names a label twice: {", ".join(labels)}')
     if labels and len(labels) < 2:
@@ -95,7 +91,7 @@ def policy_from(name: str, values: Mapping[str, Value], robots: int) -> Policy:
         quorum = quorum_of(str(values['quorum']), robots)
     except ValueError as error:
         raise ValueError(f'subject.{name}: {error}') from None
-    support = int(values['support'])  # type: ignore[arg-type]
+    support = int(values['support'])
     if not 0 <= support <= robots:
         raise ValueError(
             f'subject.{name}.support is {support}, must be from 0 to the {robots} robots of the '
@@ -108,7 +104,7 @@ def policy_from(name: str, values: Mapping[str, Value], robots: int) -> Policy:
         labels_hash=labels_hash(labels),
         level=level,
         quorum=quorum,
-        confidence=float(values['confidence']),  # type: ignore[arg-type]
+        confidence=float(values['confidence']),
         settle_ns=nanoseconds(values['settle']),
         deadline_ns=nanoseconds(values['deadline']),
         decide_at_deadline=values['on_deadline'] == 'decide',
@@ -122,15 +118,15 @@ def policy_from(name: str, values: Mapping[str, Value], robots: int) -> Policy:
     )
 
 
-def _liars(place: str, values: Mapping[str, Value], gossip: Gossip, robots: int) -> int:
+def _liars(place: str, values: Mapping[str, Any], gossip: Gossip, robots: int) -> int:
     """Return how many robots may lie, where that many can be outvoted."""
-    liars = int(values['liars'])  # type: ignore[arg-type]
+    liars = int(values['liars'])
     if problem := liars_problem(gossip, liars, robots):
         raise ValueError(f'{place} {problem}')
     return liars or (robots - 1) // 4
 
 
-def _gossip(place: str, values: Mapping[str, Value], level: Level) -> Gossip:
+def _gossip(place: str, values: Mapping[str, Any], level: Level) -> Gossip:
     """Return how evidence spreads, where the level and the rule allow it."""
     word = str(values['gossip'])
     known = {each.value: each for each in Gossip}
@@ -153,16 +149,16 @@ def _rule(place: str, rule: str, level: Level) -> str:
     return rule
 
 
-def has_copies(values: Mapping[str, Value]) -> bool:
+def has_copies(values: Mapping[str, Any]) -> bool:
     """
     Return whether several robots hold a stream of the event log.
 
     :raises ValueError: a stream that waits for more robots than hold it.
     """
     found = False
-    for stream in map(str, values.get('streams', ())):  # type: ignore[arg-type]
+    for stream in map(str, values.get('streams', ())):
         copies, acks = (
-            int(values[stream_parameter_name(stream, key)])  # type: ignore[arg-type]
+            int(values[stream_parameter_name(stream, key)])
             for key in ('copies', 'acks')
         )
         if acks > copies:
@@ -175,7 +171,7 @@ def has_copies(values: Mapping[str, Value]) -> bool:
 
 
 def config_from(
-    values: Mapping[str, Value], policies: tuple[Policy, ...], *, has_keys: bool = False
+    values: Mapping[str, Any], policies: tuple[Policy, ...], *, has_keys: bool = False
 ) -> RuntimeConfig:
     """
     Return the settings of the runtime.
@@ -185,81 +181,41 @@ def config_from(
     :raises ValueError: settings that contradict each other, with what to change.
     """
     borne = _tolerance(values, policies, has_keys)
-    return RuntimeConfig(
-        swarm=str(values['swarm']),
-        robot=str(values['robot']),
-        robots=tuple(values['robots']),  # type: ignore[arg-type]
+    # All other fields have the names of their parameters.
+    return from_parameters(
+        RuntimeConfig,
+        values,
         policies=policies,
-        tick_ns=nanoseconds(values['tick']),
-        heartbeat_ticks=int(values['heartbeat_ticks']),  # type: ignore[arg-type]
-        election_ticks=int(values['election_ticks']),  # type: ignore[arg-type]
-        priority=int(values['priority']),  # type: ignore[arg-type]
-        rejoin=bool(values['rejoin']),
-        voters_max=int(values['voters_max']),  # type: ignore[arg-type]
-        format_max=int(values['format_max']),  # type: ignore[arg-type]
+        time_period_ns=TIME_PERIOD_NS,
         replace_ns=nanoseconds(values['replace_after']),
-        clock_drift_percent=int(values['clock_drift']),  # type: ignore[arg-type]
-        snapshot_entries=int(values['snapshot_entries']),  # type: ignore[arg-type]
-        snapshot_log_bytes=int(values['snapshot_log_bytes']),  # type: ignore[arg-type]
-        trailing_entries=int(values['trailing_entries']),  # type: ignore[arg-type]
-        presence_period_ns=nanoseconds(values['presence_period']),
-        peer_timeout_ns=nanoseconds(values['peer_timeout']),
-        name_probe_ns=nanoseconds(values['name_probe']),
-        proposal_timeout_ns=nanoseconds(values['proposal_timeout']),
-        propose_patience_ns=nanoseconds(values['propose_patience']),
-        belief_resend_ns=nanoseconds(values['belief_resend']),
-        status_period_ns=nanoseconds(values['status_period']),
-        weight=float(values['weight']),  # type: ignore[arg-type]
-        frame_bytes_max=int(values['frame_bytes_max']),  # type: ignore[arg-type]
-        value_bytes_max=int(values['value_bytes_max']),  # type: ignore[arg-type]
-        subjects_open_max=int(values['subjects_open_max']),  # type: ignore[arg-type]
-        bytes_per_second=int(values['bytes_per_second']),  # type: ignore[arg-type]
-        burst_bytes=int(values['burst_bytes']),  # type: ignore[arg-type]
-        compress_min_bytes=int(values['compress_min_bytes']),  # type: ignore[arg-type]
-        linger_ns=nanoseconds(values['linger']),
-        weights=tuple(values['weights']),  # type: ignore[arg-type]
+        clock_drift_percent=values['clock_drift'],
         agreed_lies=borne.lies,
         agreed_faults=borne.faults,
-        agreed_resend_ns=nanoseconds(values['agreed_resend']),
-        agreed_window=int(values['agreed_window']),  # type: ignore[arg-type]
-        agreed_instances_max=int(values['agreed_instances_max']),  # type: ignore[arg-type]
         agreed_exclude=values['agreed_on_equivocation'] == 'exclude',
         shared_digest_ns=nanoseconds(values['shared_digest_period']),
-        shared_bytes_max=int(values['shared_bytes_max']),  # type: ignore[arg-type]
         shared_retire_ns=nanoseconds(values['shared_retire_after']),
         shared_ahead_ns=nanoseconds(values['shared_clock_ahead_max']),
         open_membership=values['membership'] == 'open',
-        objects=bool(values['objects'] or values['map_from_objects']),
-        memory=bool(values['memory']),
+        objects=values['objects'] or values['map_from_objects'],
         copies=has_copies(values),
-        members_max=int(values['members_max']),  # type: ignore[arg-type]
-        member_keep_ns=nanoseconds(values['member_keep']),
-        probe_period_ns=nanoseconds(values['probe_period']),
-        probe_timeout_ns=nanoseconds(values['probe_timeout']),
-        suspicion_multiplier=int(values['suspicion_multiplier']),  # type: ignore[arg-type]
-        suspicion_stretch=int(values['suspicion_stretch']),  # type: ignore[arg-type]
-        sync_period_ns=nanoseconds(values['sync_period']),
-        mission_lease_ns=nanoseconds(values['mission_lease']),
-        mission_activities_max=int(values['mission_activities_max']),  # type: ignore[arg-type]
         tasks=task_settings_from(values),
-        members_commands=tuple(values['members_commands']),  # type: ignore[arg-type]
     )
 
 
 def _tolerance(
-    values: Mapping[str, Value], policies: tuple[Policy, ...], has_keys: bool
+    values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
 ) -> Tolerance:
     """Return what the level agreed bears; a swarm that does not use it need not bear anything."""
     assumption = str(values['agreed_faults'])
-    faults_max = int(values['agreed_faults_max'])  # type: ignore[arg-type]
+    faults_max = int(values['agreed_faults_max'])
     said = assumption != 'auto' or faults_max != -1
     if not said and all(policy.level is not Level.AGREED for policy in policies):
         return Tolerance(lies=has_keys, faults=0)
-    robots = len(values['robots'])  # type: ignore[arg-type]
+    robots = len(values['robots'])
     return tolerance(assumption, faults_max, robots, has_keys=has_keys)
 
 
-def folder_from(values: Mapping[str, Value]) -> Path:
+def folder_from(values: Mapping[str, Any]) -> Path:
     """
     Return the folder in which the robot keeps its log.
 
@@ -272,7 +228,7 @@ def folder_from(values: Mapping[str, Value]) -> Path:
     return robot_folder(expanded(base), swarm, robot)
 
 
-def keys_from(values: Mapping[str, Value]) -> Keys | None:
+def keys_from(values: Mapping[str, Any]) -> Keys | None:
     """
     Return the keys of the robot; None where the swarm has none.
 
@@ -281,7 +237,7 @@ def keys_from(values: Mapping[str, Value]) -> Keys | None:
     swarm, robot, folder = (str(values[key]) for key in ('swarm', 'robot', 'keys_folder'))
     if not folder:
         return None
-    robots = [str(name) for name in values['robots']]  # type: ignore[union-attr]
+    robots = [str(name) for name in values['robots']]
     return load_keys(expanded(folder), swarm, robot, robots)
 
 
@@ -302,14 +258,14 @@ def check_coin(keys: Keys, config: RuntimeConfig) -> None:
         )
 
 
-def models_from(values: Mapping[str, Value]) -> tuple[SharedModel, ...]:
+def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     """
     Return the models that the robot shares with the others, read from their files.
 
     :raises ValueError: what to change.
     """
-    names = [str(name) for name in values['models']]  # type: ignore[union-attr]
-    files = [str(file) for file in values['model_files']]  # type: ignore[union-attr]
+    names = [str(name) for name in values['models']]
+    files = [str(file) for file in values['model_files']]
     if not names:
         return ()
     # Only robots that share a model need what reads it.
@@ -321,12 +277,12 @@ def models_from(values: Mapping[str, Value]) -> tuple[SharedModel, ...]:
             f'models names {len(names)} models and model_files {len(files)} files: give each model '
             'a name of its own, and its file in the same place'
         )
-    if int(values['frame_bytes_max']) < CHUNK_BYTES + CHUNK_OVERHEAD_BYTES:  # type: ignore[arg-type]
+    if int(values['frame_bytes_max']) < CHUNK_BYTES + CHUNK_OVERHEAD_BYTES:
         raise ValueError(
             f'frame_bytes_max is {values["frame_bytes_max"]}, but models are sent in chunks: it '
             f'must be at least {CHUNK_BYTES + CHUNK_OVERHEAD_BYTES}'
         )
-    trim = int(values['model_trim'])  # type: ignore[arg-type]
+    trim = int(values['model_trim'])
     try:
         rule = Rule(RuleKind[str(values['model_merge']).upper()], trim)
     except ParametersError:
@@ -352,22 +308,22 @@ def models_from(values: Mapping[str, Value]) -> tuple[SharedModel, ...]:
                 blueprint.vector,
                 Encoding[str(values['model_encoding']).upper()],
                 rule,
-                int(values['model_merge_at']),  # type: ignore[arg-type]
+                int(values['model_merge_at']),
             )
         )
     return tuple(models)
 
 
-def trials_from(values: Mapping[str, Value]) -> dict[str, frozenset[str]]:
+def trials_from(values: Mapping[str, Any]) -> dict[str, frozenset[str]]:
     """
     Return the names of the inference nodes of this robot that try versions of each model.
 
     :raises ValueError: one of a model that the robot does not share.
     """
     nodes: dict[str, set[str]] = {
-        str(name): set() for name in values['models']  # type: ignore[union-attr]
+        str(name): set() for name in values['models']
     }
-    for entry in values['model_trials']:  # type: ignore[union-attr]
+    for entry in values['model_trials']:
         model, _, node = str(entry).partition('/')
         if model not in nodes or not node:
             raise ValueError(
@@ -378,7 +334,7 @@ def trials_from(values: Mapping[str, Value]) -> dict[str, frozenset[str]]:
     return {model: frozenset(names) for model, names in nodes.items()}
 
 
-def on_damage_from(values: Mapping[str, Value]) -> OnDamage:
+def on_damage_from(values: Mapping[str, Any]) -> OnDamage:
     """
     Return what to do where the log is damaged.
 
@@ -387,10 +343,6 @@ def on_damage_from(values: Mapping[str, Value]) -> OnDamage:
     return OnDamage(str(values['storage_on_damage']))
 
 
-def tuned_from(values: Mapping[str, Value]) -> Tuned:
+def tuned_from(values: Mapping[str, Any]) -> Tuned:
     """Return the settings that may change while the node is active."""
-    return Tuned(
-        weight=float(values['weight']),  # type: ignore[arg-type]
-        belief_resend_ns=nanoseconds(values['belief_resend']),
-        status_period_ns=nanoseconds(values['status_period']),
-    )
+    return from_parameters(Tuned, values)

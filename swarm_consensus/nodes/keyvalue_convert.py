@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from array import array
 import math
 
 from builtin_interfaces.msg import Time
@@ -10,6 +9,7 @@ from builtin_interfaces.msg import Time
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation as KeyOperationMessage
 from swarm_consensus.msg import KeyValueItem as KeyValueItemMessage
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.protocols.keyvalue import (
     KEY_CHARACTERS_MAX,
     TRANSACTION_MAX,
@@ -19,7 +19,6 @@ from swarm_consensus.protocols.keyvalue import (
     Event,
     Expected,
     Grant,
-    Item,
     KeepAlive,
     KeyOperation,
     Operation,
@@ -31,19 +30,21 @@ from swarm_consensus.protocols.keyvalue import (
 )
 from swarm_consensus.runtime.keyvalue_events import KeyValueResponse, RangeResponse
 from swarm_consensus.srv import KeyValue as KeyValueService
+from swarm_consensus.srv import Range as RangeService
+from swarm_consensus.srv import Transaction as TransactionService
 
 
-def operation_from_request(request: object) -> Operation:
+def operation_from_request(request: KeyValueService.Request) -> Operation:
     """
     Return what a request of the `KeyValue` service asks for.
 
     :raises ValueError: it asks for nothing that can be; the text says what is wrong.
     """
-    kind = request.operation  # type: ignore[attr-defined]
-    lease = request.lease  # type: ignore[attr-defined]
+    kind = request.operation
+    lease = request.lease
     kinds = KeyValueService.Request
     if kind in (kinds.PUT, kinds.DELETE):
-        key = request.key  # type: ignore[attr-defined]
+        key = request.key
         if not 0 < len(key) <= KEY_CHARACTERS_MAX:
             raise ValueError(
                 f'the key has {len(key)} characters, it must have 1 to {KEY_CHARACTERS_MAX}'
@@ -51,9 +52,9 @@ def operation_from_request(request: object) -> Operation:
         expected = _expected_from_request(request)
         if kind == kinds.DELETE:
             return Delete(key, expected)
-        return Put(key, request.value.tobytes(), lease, expected)  # type: ignore[attr-defined]
+        return Put(key, request.value.tobytes(), lease, expected)
     if kind == kinds.GRANT:
-        return Grant(_ttl_ms(request.ttl), lease)  # type: ignore[attr-defined]
+        return Grant(_ttl_ms(request.ttl), lease)
     if kind not in (kinds.KEEP_ALIVE, kinds.REVOKE):
         raise ValueError(f'{kind} is no operation of the key-value store')
     if not lease:
@@ -61,14 +62,14 @@ def operation_from_request(request: object) -> Operation:
     return KeepAlive(lease) if kind == kinds.KEEP_ALIVE else Revoke(lease)
 
 
-def transaction_from_request(request: object) -> Transaction:
+def transaction_from_request(request: TransactionService.Request) -> Transaction:
     """
     Return what a request of the `Transaction` service asks for.
 
     :raises ValueError: it asks for nothing that can be; the text says what is wrong.
     """
     operations: list[KeyOperation] = []
-    for each in request.operations:  # type: ignore[attr-defined]
+    for each in request.operations:
         if not 0 < len(each.key) <= KEY_CHARACTERS_MAX:
             raise ValueError(
                 f'a key has {len(each.key)} characters, it must have 1 to {KEY_CHARACTERS_MAX}'
@@ -89,26 +90,28 @@ def transaction_from_request(request: object) -> Transaction:
     return Transaction(tuple(operations))
 
 
-def fill_transaction_response(response: object, answer: KeyValueResponse) -> None:
+def fill_transaction_response(
+    response: TransactionService.Response | KeyValueService.Response, answer: KeyValueResponse
+) -> None:
     """Write what became of a transaction into the response of its service."""
-    response.status = int(answer.status)  # type: ignore[attr-defined]
-    response.reason = answer.reason  # type: ignore[attr-defined]
+    response.status = int(answer.status)
+    response.reason = answer.reason
     result = answer.result
     if result is not None:
-        response.result = int(result.status)  # type: ignore[attr-defined]
-        response.index = result.index  # type: ignore[attr-defined]
-        response.version = result.version  # type: ignore[attr-defined]
-        response.modified_index = result.modified_index  # type: ignore[attr-defined]
+        response.result = int(result.status)
+        response.index = result.index
+        response.version = result.version
+        response.modified_index = result.modified_index
 
 
-def _expected_from_request(request: object) -> Expected:
-    version = request.expected_version  # type: ignore[attr-defined]
-    index = request.expected_index  # type: ignore[attr-defined]
+def _expected_from_request(request: KeyValueService.Request | KeyOperationMessage) -> Expected:
+    version = request.expected_version
+    index = request.expected_index
     if min(version, index) < KeyValueService.Request.ANY:
         raise ValueError(f'expected version {version} and index {index} must not be below -1')
-    if not request.expect_value:  # type: ignore[attr-defined]
+    if not request.expect_value:
         return Expected(version, index)
-    return Expected(version, index, request.expected_value.tobytes())  # type: ignore[attr-defined]
+    return Expected(version, index, request.expected_value.tobytes())
 
 
 def _ttl_ms(ttl_s: float) -> int:
@@ -124,79 +127,37 @@ def _ttl_ms(ttl_s: float) -> int:
     return min(math.ceil(ttl_s * 1000), TTL_MS_MAX)
 
 
-def fill_key_value_response(response: object, answer: KeyValueResponse) -> None:
+def fill_key_value_response(response: KeyValueService.Response, answer: KeyValueResponse) -> None:
     """Write what became of a change into the response of the `KeyValue` service."""
-    response.status = int(answer.status)  # type: ignore[attr-defined]
-    response.reason = answer.reason  # type: ignore[attr-defined]
-    result = answer.result
-    if result is not None:
-        response.result = int(result.status)  # type: ignore[attr-defined]
-        response.index = result.index  # type: ignore[attr-defined]
-        response.version = result.version  # type: ignore[attr-defined]
-        response.modified_index = result.modified_index  # type: ignore[attr-defined]
-        response.lease = result.lease  # type: ignore[attr-defined]
-        response.ttl = result.ttl_ms * 1e-3  # type: ignore[attr-defined]
+    fill_transaction_response(response, answer)
+    if answer.result is not None:
+        response.lease, response.ttl = answer.result.lease, answer.result.ttl_ms * 1e-3
 
 
-def bounds_from_request(request: object) -> tuple[str, str]:
+def bounds_from_request(request: RangeService.Request) -> tuple[str, str]:
     """
     Return which keys k a request of the `Range` service reads: `first` <= k < `last`.
 
     :returns: (first, last); '' as last: no end.
     """
-    key = request.key  # type: ignore[attr-defined]
+    key = request.key
     if key:
         return key, key_after(key)
-    prefix, after = request.prefix, request.after  # type: ignore[attr-defined]
-    firsts = (request.first, prefix, key_after(after) if after else '')  # type: ignore[attr-defined]
-    lasts = (request.last, prefix_end(prefix))  # type: ignore[attr-defined]
+    prefix, after = request.prefix, request.after
+    firsts = (request.first, prefix, key_after(after) if after else '')
+    lasts = (request.last, prefix_end(prefix))
     return max(firsts), min(filter(None, lasts), default='')
 
 
-def fill_range_response(response: object, answer: RangeResponse) -> None:
+def fill_range_response(response: RangeService.Response, answer: RangeResponse) -> None:
     """Write the keys that were read into the response of the `Range` service."""
-    response.status = int(answer.status)  # type: ignore[attr-defined]
-    response.reason = answer.reason  # type: ignore[attr-defined]
-    response.items = [item_to_message(item) for item in answer.items]  # type: ignore[attr-defined]
-    response.more = answer.more  # type: ignore[attr-defined]
-    response.applied_index = answer.applied_index  # type: ignore[attr-defined]
-
-
-def item_to_message(item: Item) -> KeyValueItemMessage:
-    """Return the message that carries a key; the fields have the same names."""
-    return KeyValueItemMessage(
-        key=item.key,
-        value=array('B', item.value),
-        version=item.version,
-        created_index=item.created_index,
-        modified_index=item.modified_index,
-        lease=item.lease,
-    )
-
-
-def item_from_message(message: KeyValueItemMessage) -> Item:
-    """Return the key in a message."""
-    return Item(
-        message.key,
-        message.value.tobytes(),
-        message.version,
-        message.created_index,
-        message.modified_index,
-        message.lease,
-    )
+    items = [to_message(KeyValueItemMessage(), item) for item in answer.items]
+    to_message(response, answer, items=items)
 
 
 def event_to_message(event: Event, sequence: int, stamp: Time) -> KeyEventMessage:
     """Return the message that tells of a change of a key; the kinds have the same numbers."""
-    return KeyEventMessage(
-        stamp=stamp,
-        sequence=sequence,
-        kind=int(event.kind),
-        key=event.key,
-        value=array('B', event.value),
-        version=event.version,
-        index=event.index,
-    )
+    return to_message(KeyEventMessage(), event, stamp=stamp, sequence=sequence)
 
 
 def compacted_to_message(from_index: int, sequence: int, stamp: Time) -> KeyEventMessage:

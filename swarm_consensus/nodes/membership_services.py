@@ -11,9 +11,9 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import MemberEvent
-from swarm_consensus.nodes import convert
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.same_fields import from_message, to_message
 from swarm_consensus.runtime.membership_events import (
     MemberChanged,
     TransferRequest,
@@ -49,7 +49,8 @@ class MembershipServices(NodePart):
     def deliver(self, output: MemberChanged) -> None:
         """Publish what happened to a robot."""
         stamp = self._node.get_clock().now().to_msg()
-        self._events.publish(convert.member_event_to_message(output, stamp))
+        # The kinds of events have the same numbers.
+        self._events.publish(to_message(MemberEvent(), output, stamp=stamp, event=output.news))
 
     async def _on_transfer(
         self, request: TransferLeadership.Request, response: TransferLeadership.Response
@@ -57,19 +58,13 @@ class MembershipServices(NodePart):
         answer = await self._ask(
             lambda key: TransferRequest(key, request.target, duration_ns(request.timeout))
         ) or TransferResponse(0, Status.REFUSED, INACTIVE, '')
-        convert.fill_transfer_response(response, answer)
-        return response
+        return to_message(response, answer)
 
     async def _on_change(
         self, request: ChangeMembership.Request, response: ChangeMembership.Response
     ) -> ChangeMembership.Response:
+        timeout_ns = duration_ns(request.timeout)
         answer = await self._ask(
-            lambda key: VoterChangeRequest(
-                key=key,
-                voters=tuple(request.voters),
-                learners=tuple(request.learners),
-                timeout_ns=duration_ns(request.timeout),
-            )
+            lambda key: from_message(VoterChangeRequest, request, key=key, timeout_ns=timeout_ns)
         ) or VoterChangeResponse(0, Status.REFUSED, INACTIVE, (), ())
-        convert.fill_change_response(response, answer)
-        return response
+        return to_message(response, answer)

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from array import array
 from typing import Any
+
+from builtin_interfaces.msg import Time
 
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.msg import Memory as MemoryMessage
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.protocols.recall import (
     Memory,
     Query,
@@ -163,18 +165,13 @@ def fill_recall_response(response: Recall.Response, answer: RecallResponse) -> N
 
 def _to_message(found: Recollection) -> MemoryMessage:
     memory = found.memory
-    message = MemoryMessage(
+    seconds, rest_ns = divmod(memory.time_ns, 1_000_000_000)
+    return to_message(
+        MemoryMessage(),
+        memory,
+        stamp=Time(sec=seconds, nanosec=rest_ns),
         robot=found.robot,
-        kind=memory.kind,
-        text=memory.text,
-        place=list(memory.place),
-        about=memory.about,
-        robots=list(found.robots),
+        robots=found.robots,
         score=float(found.score),
-        confidence=memory.confidence,
-        relations=[MemoryRelation(name=each.name, target=each.target) for each in memory.relations],
-        gone=memory.gone,
-        picture=array('B', memory.picture),
+        relations=[to_message(MemoryRelation(), each) for each in memory.relations],
     )
-    message.stamp.sec, message.stamp.nanosec = divmod(memory.time_ns, 1_000_000_000)
-    return message

@@ -7,6 +7,7 @@ import json
 
 from swarm_consensus.missions.texts import describe
 from swarm_consensus.msg import MissionEvent, MissionState
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.protocols.missions.events import Recorded
 from swarm_consensus.protocols.missions.operations import Begin, Cancel, Forget, Signal
 from swarm_consensus.runtime.mission_events import (
@@ -84,18 +85,12 @@ def events_to_messages(history: Sequence[Recorded], first: int) -> list[MissionE
 
 def state_to_message(view: MissionView) -> MissionState:
     """Return how a mission stands as a message."""
-    return MissionState(
-        mission=view.mission,
-        name=view.name,
-        status=int(view.status),
-        run=view.run,
-        worker=view.worker,
-        epoch=view.epoch,
-        parent=view.parent,
+    return to_message(
+        MissionState(),
+        view,
         cancel_requested=view.cancel_asked,
         result=view.result.decode(errors='replace'),
         error=view.kind,
-        reason=view.reason,
         under_way=[
             f'{name}, attempt {attempt}{f" on {robot}" if robot else ""}'
             for name, attempt, robot in view.under_way

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
-from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.subject_parameters import (
     SUBJECT_PARAMETERS,
     subject_parameter_name,
@@ -75,26 +75,26 @@ def resized(swarm: Swarm, robots: int) -> Swarm:
     return replace(swarm, robots=tuple(members))
 
 
-def _robot(given: Mapping[str, Value]) -> RobotSettings:
+def _robot(given: Mapping[str, Any]) -> RobotSettings:
     values = _with_defaults(given)
     config, keys = robot_from(values)
     return RobotSettings(config, keys, _registry(values))
 
 
-def _with_defaults(given: Mapping[str, Value]) -> dict[str, Value]:
+def _with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
     values = {parameter.name: parameter.default for parameter in CONSENSUS_PARAMETERS}
-    for subject in given.get('subjects', ()):  # type: ignore[union-attr]
+    for subject in given.get('subjects', ()):
         for parameter in SUBJECT_PARAMETERS:
             values[subject_parameter_name(str(subject), parameter.name)] = parameter.default
     return values | dict(given)
 
 
-def _registry(values: Mapping[str, Value]) -> Registry:
+def _registry(values: Mapping[str, Any]) -> Registry:
     registry = Registry()
-    for entry in values['missions']:  # type: ignore[union-attr]
+    for entry in values['missions']:
         name, found = named_entry(str(entry))
         registry.add_mission(found, name)
-    for entry in values['activities']:  # type: ignore[union-attr]
+    for entry in values['activities']:
         name, found = named_entry(str(entry))
         if found.startswith(ACTION):
             raise RegistryError(

@@ -10,41 +10,24 @@ from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.msg import SharedItem as SharedItemMessage
 from swarm_consensus.msg import SharedValue as SharedValueMessage
 from swarm_consensus.protocols.crdt import Action, Item, Kind, Operation
-from swarm_consensus.runtime.shared_events import SharedEvent, SharedReadResponse, SharedResponse
+from swarm_consensus.runtime.shared_events import SharedEvent
+from swarm_consensus.srv import SharedChange
 
 INT64_MAX = 2**63 - 1
 
 
-def operation_from_request(request: object) -> Operation:
+def operation_from_request(request: SharedChange.Request) -> Operation:
     """
     Return the operation that a request of the service `shared_change` asks for.
 
     :raises ValueError: an operation that this version does not know.
     """
-    number = request.operation  # type: ignore[attr-defined]
+    number = request.operation
     try:
         action = Action(number)
     except ValueError:
         raise ValueError(f'{number} is no operation of the shared state') from None
-    return Operation(
-        action,
-        request.key,  # type: ignore[attr-defined]
-        request.value.tobytes(),  # type: ignore[attr-defined]
-        request.amount,  # type: ignore[attr-defined]
-    )
-
-
-def fill_change_response(response: object, answer: SharedResponse) -> None:
-    """Fill the response of the service `shared_change`."""
-    response.status = int(answer.status)  # type: ignore[attr-defined]
-    response.reason = answer.reason  # type: ignore[attr-defined]
-    response.found = answer.found  # type: ignore[attr-defined]
-
-
-def fill_read_response(response: object, answer: SharedReadResponse) -> None:
-    """Fill items and more of the response of the service `shared_read`."""
-    response.items = list(map(item_to_message, answer.items))  # type: ignore[attr-defined]
-    response.more = answer.more  # type: ignore[attr-defined]
+    return Operation(action, request.key, request.value.tobytes(), request.amount)
 
 
 def item_to_message(item: Item) -> SharedItemMessage:

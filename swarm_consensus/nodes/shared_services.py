@@ -18,6 +18,7 @@ from swarm_consensus.msg import SharedEvent
 from swarm_consensus.nodes import shared_convert
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.shared_events import (
     SharedNotification,
@@ -74,8 +75,7 @@ class SharedServices(NodePart):
             answer = await self._ask(
                 lambda key: SharedRequest(key, operation, timeout_ns, request.request_id)
             ) or SharedResponse(0, Status.REFUSED, INACTIVE, found=False)
-        shared_convert.fill_change_response(response, answer)
-        return response
+        return to_message(response, answer)
 
     async def _on_read(
         self, request: SharedRead.Request, response: SharedRead.Response
@@ -88,8 +88,8 @@ class SharedServices(NodePart):
         if answer is None:
             response.status, response.reason = int(Status.REFUSED), INACTIVE
             return response
-        response.status = int(Status.DECIDED)
-        shared_convert.fill_read_response(response, answer)
+        response.status, response.more = int(Status.DECIDED), answer.more
+        response.items = [shared_convert.item_to_message(item) for item in answer.items]
         return response
 
     # -- topic ------------------------------------------------------------------------------------

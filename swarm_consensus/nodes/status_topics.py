@@ -19,6 +19,7 @@ from swarm_consensus.nodes import convert
 from swarm_consensus.nodes.consensus_diagnostics import diagnosis
 from swarm_consensus.nodes.host_addresses import AddressWatch
 from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.events import Misbehaved, RobotStatus, StatusReport
 
@@ -77,7 +78,7 @@ class StatusTopics(NodePart):
         """Publish how the swarm stands, or what a robot did wrong."""
         stamp = self._node.get_clock().now().to_msg()
         if isinstance(output, Misbehaved):
-            self._misbehaviour.publish(convert.misbehaviour_to_message(output, stamp))
+            self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
             return
         self._status = output.status
         self._statuses.publish(convert.status_to_message(output.status, stamp))

@@ -14,7 +14,6 @@ from typing import Any
 from rclpy.node import Node
 from rclpy.serialization import serialize_message
 
-from swarm_consensus.composition.parameter import Value
 from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.event_log.book import StreamBook
 from swarm_consensus.event_log.copies import Copies
@@ -76,7 +75,7 @@ class StreamStore:
         config: RuntimeConfig,
         incarnation: int,
         *,
-        settings: Mapping[str, Mapping[str, Value]],
+        settings: Mapping[str, Mapping[str, Any]],
         topics: Mapping[str, Sequence[str]],
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
@@ -88,7 +87,7 @@ class StreamStore:
         self._objects = ObjectChanges()
         self._players: list[Player] = []
         self._copies, self._acks = (
-            {name: int(each[key]) for name, each in settings.items()}  # type: ignore[arg-type]
+            {name: int(each[key]) for name, each in settings.items()}
             for key in ('copies', 'acks')
         )
         self._captured = {name: str(each['topic']) for name, each in settings.items()}
@@ -250,11 +249,11 @@ def _teller(news: StreamMessageReceived | SwarmSeen) -> Callable[[Copies, int], 
     return lambda copies, now_ns: copies.receive(news.sender, news.message, now_ns)
 
 
-def _settings(values: Mapping[str, Value]) -> StreamSettings:
+def _settings(values: Mapping[str, Any]) -> StreamSettings:
     return StreamSettings(
-        age_max_ns=math.ceil(float(values['age_max']) * 1e9),  # type: ignore[arg-type]
-        bytes_max=int(values['bytes_max']),  # type: ignore[arg-type]
-        record_bytes_max=int(values['record_bytes_max']),  # type: ignore[arg-type]
+        age_max_ns=math.ceil(float(values['age_max']) * 1e9),
+        bytes_max=int(values['bytes_max']),
+        record_bytes_max=int(values['record_bytes_max']),
         compacted=bool(values['compacted']),
     )
 

@@ -19,6 +19,7 @@ from swarm_consensus.nodes import convert
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.request_qos import REQUESTS
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.same_fields import from_message, to_message
 from swarm_consensus.runtime.subject_events import (
     DecideCancelled,
     DecideProgress,
@@ -104,18 +105,13 @@ class SubjectServices(NodePart):
         return response
 
     async def _on_read(self, request: Read.Request, response: Read.Response) -> Read.Response:
+        timeout_ns = duration_ns(request.timeout)
         answer = await self._ask(
-            lambda key: DecisionReadRequest(
-                key=key,
-                subject=request.subject,
-                from_index=request.from_index,
-                count_max=request.count_max,
-                linearizable=request.linearizable,
-                timeout_ns=duration_ns(request.timeout),
-            )
+            lambda key: from_message(DecisionReadRequest, request, key=key, timeout_ns=timeout_ns)
         ) or DecisionReadResponse(0, Status.REFUSED, INACTIVE, 0, '', ())
-        convert.fill_read_response(response, answer, self._stamp())
-        return response
+        stamp = self._stamp()
+        decisions = [convert.decision_to_message(each, stamp) for each in answer.decisions]
+        return to_message(response, answer, decisions=decisions)
 
     # -- action -----------------------------------------------------------------------------------
 
@@ -169,6 +165,5 @@ class SubjectServices(NodePart):
         goal = self._goals.get(progress.key)
         if goal is None or not goal.is_active:
             return
-        feedback = Decide.Feedback()
-        convert.fill_decide_feedback(feedback, progress.view, progress.has_quorum)
+        feedback = to_message(Decide.Feedback(), progress.view, has_quorum=progress.has_quorum)
         goal.publish_feedback(feedback)

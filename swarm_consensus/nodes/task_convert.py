@@ -6,6 +6,7 @@ import math
 
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
+from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.allocation.errors import AllocationError
 from swarm_consensus.protocols.tasks import AddTask, ReportKind, TaskRecord
@@ -91,16 +92,12 @@ def report_from_request(request: ReportTask.Request) -> TaskEnded:
 
 def state_to_message(record: TaskRecord) -> TaskState:
     """Return how a task stands."""
-    return TaskState(
+    return to_message(
+        TaskState(),
+        record,
         task=record.name,
-        status=int(record.status),
-        revision=record.revision,
         index=record.changed_index,
-        award=record.award,
         robots=[robot for robot, _ in record.robots],
-        holders=list(record.holders),
-        failures=record.failures,
-        reason=record.reason,
         x=record.task.x_m,
         y=record.task.y_m,
         z=record.task.z_m,

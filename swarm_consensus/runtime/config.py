@@ -15,6 +15,8 @@ from swarm_consensus.transport.signing import SIGNATURE_BYTES
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
+# No parameter sets it.
+TIME_PERIOD_NS = SECOND // 2
 # About what a heartbeat, or its answer, takes in a batch, beside the name of the sender.
 HEARTBEAT_BYTES = 40
 
@@ -100,7 +102,7 @@ class RuntimeConfig:
     peer_timeout_ns: int = 2 * SECOND
     name_probe_ns: int = SECOND
     proposal_timeout_ns: int = SECOND
-    time_period_ns: int = SECOND // 2
+    time_period_ns: int = TIME_PERIOD_NS
     propose_patience_ns: int = 100 * MILLISECOND
     belief_resend_ns: int = 200 * MILLISECOND
     status_period_ns: int = SECOND
