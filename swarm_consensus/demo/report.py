@@ -31,7 +31,7 @@ def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
             (
                 'sign to decision',
                 f'{np.percentile(latencies, 50):.0f} ms',
-                f'p99 {np.percentile(latencies, 99):.0f} ms, on all robots',
+                f'p99 {np.percentile(latencies, 99):.0f} ms with the kill, on all robots',
             )
         )
     if outcome.killed is not None:
