@@ -7,6 +7,7 @@ that the first one keeps what it has parsed: in the folder of the build, or for 
 the one that SWARM_CONSENSUS_PARSED names.
 """
 
+import gc
 import hashlib
 import os
 from pathlib import Path
@@ -39,6 +40,8 @@ def parse_once(parse):
 
 
 if __name__ == '__main__':
+    # The parser makes many objects, and Python would search them for garbage all the time.
+    gc.set_threshold(100_000)
     parser.get_ast_from_idl_string = parse_once(parser.get_ast_from_idl_string)
     del sys.argv[0]
     runpy.run_path(sys.argv[0], run_name='__main__')
