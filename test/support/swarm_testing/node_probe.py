@@ -33,7 +33,9 @@ class NodeProbe:
     def __init__(self, namespace: str, name: str = 'probe') -> None:
         self.context = Context()
         rclpy.init(context=self.context)
-        self.node = rclpy.create_node(name, namespace=namespace, context=self.context)
+        self.node = rclpy.create_node(
+            name, namespace=namespace, context=self.context, start_parameter_services=False
+        )
         self._executor = make_executor(self.context)
         self._executor.add_node(self.node)
 

@@ -35,6 +35,13 @@ class TogetherScheduling(LoadScopeScheduling):
         file = nodeid.partition('::')[0]
         return file if file in TOGETHER else nodeid
 
+    def mark_test_complete(self, node: object, item_index: int, duration: float = 0) -> None:
+        super().mark_test_complete(node, item_index, duration)
+        # Else xdist counts all tests that are done again after each one.
+        work = self.assigned_work[node]
+        for scope in [scope for scope, done in work.items() if all(done.values())]:
+            del work[scope]
+
 
 class LaneScheduling(LoadScopeScheduling):
     """Every file for itself, but for those of the lanes; these come first."""
