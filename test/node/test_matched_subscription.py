@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+import rclpy
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.serialization import deserialize_message
@@ -49,4 +50,31 @@ def test_a_driver_is_heard_after_a_restart_with_another_qos(
         drive(String(data='weaker'), WEAK)
         drive(Int32(data=3), WEAK)
         drive(String(data='strong again'), STRONG)
+        matched.destroy()
+
+
+def test_another_type_is_taken_once_the_old_subscription_is_gone(
+    ros_environment: dict[str, str],
+) -> None:
+    """EventsExecutor keeps a destroyed subscription for a turn, as this test does."""
+    heard: list[type] = []
+    problems = Problems()
+    with NodeProbe('/robot_1') as probe, NodeProbe('/robot_1', 'driver') as driver:
+        old = probe.node.create_subscription(String, 'sensor', lambda _: None, WEAK)
+        publisher = driver.publisher(Int32, 'sensor', WEAK)
+        probe.wait_for(lambda: probe.node.count_publishers('sensor'))
+        group = MutuallyExclusiveCallbackGroup()
+        matched = MatchedSubscription(
+            probe.node, 'sensor', (Int32,), lambda kind, _: heard.append(kind), problems, group
+        )
+        if rclpy.get_rmw_implementation_identifier() == 'rmw_fastrtps_cpp':
+            assert 'cannot be taken as std_msgs/msg/Int32 yet' in problems.reasons['bad_topic']
+        probe.node.destroy_subscription(old)
+
+        def is_heard() -> bool:
+            matched.look_for_publisher()
+            publisher.publish(Int32(data=3))
+            return Int32 in heard
+
+        probe.wait_for(is_heard)
         matched.destroy()
