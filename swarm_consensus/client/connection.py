@@ -13,7 +13,6 @@ import itertools
 from typing import Any, ParamSpec, TypeVar
 import uuid
 
-from rclpy.action import ActionClient
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.client import Client
 from rclpy.node import Node
@@ -33,6 +32,7 @@ from swarm_consensus.client.robot_topics import RobotTopics
 from swarm_consensus.client.vendors import foreign
 from swarm_consensus.client.watches import Stream, Watch
 from swarm_consensus.msg import SwarmStatus
+from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.message_fields import fit
 from swarm_consensus.nodes.request_qos import REQUESTS
 from swarm_consensus.srv import Read

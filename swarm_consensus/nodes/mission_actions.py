@@ -15,11 +15,11 @@ import time
 from typing import Any
 
 from action_msgs.msg import GoalStatus
-from rclpy.action import ActionClient
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.missions import MissionError
 from swarm_consensus.missions.payload import pack
+from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.action_types import action_of
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.message_fields import fill, plain

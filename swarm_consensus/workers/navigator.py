@@ -11,13 +11,13 @@ from action_msgs.msg import GoalInfo, GoalStatus, GoalStatusArray
 from builtin_interfaces.msg import Time
 from geometry_msgs.msg import Point, Pose, PoseStamped, Quaternion
 from nav2_msgs.action import NavigateToPose
-from rclpy.action import ActionClient
 from rclpy.action.client import ClientGoalHandle
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import qos_profile_action_status_default
 from std_msgs.msg import Header
 
+from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.protocols.task_execution import CallEnd
 from swarm_consensus.workers.calls import ActionCall, Presence, Told
 

@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Mapping
 import importlib
 from typing import Any
 
-from rclpy.action import ActionClient
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.composition.works import ARGUMENTS, Way, Work, filled
+from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.message_fields import fill
 from swarm_consensus.protocols.task_execution import CallEnd
