@@ -105,9 +105,18 @@ def make_executor(context: Context | None = None) -> Executor:
         return parking_single_executor(context)
     from rclpy.experimental import EventsExecutor
 
-    if RCLPY_PARKS:
-        return EventsExecutor(context=context)
-    return parking_events_executor(rclpy.get_default_context() if context is None else context)
+    context = rclpy.get_default_context() if context is None else context
+    executor = EventsExecutor(context=context) if RCLPY_PARKS else parking_events_executor(context)
+    # With exactly one node it crashes in native code when a task raises, and the error is lost.
+    for _ in range(2):
+        executor.add_node(_NoNode())
+    return executor
+
+
+class _NoNode:
+    """Counts as a node in EventsExecutor, and has nothing to run."""
+
+    subscriptions = timers = clients = services = waitables = guards = ()
 
 
 def spin(executor: Executor, stop: threading.Event) -> None:

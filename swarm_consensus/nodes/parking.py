@@ -142,20 +142,14 @@ class _Parking:
                 callback = _call(callback, args, kwargs)
             task = ParkedTask(callback, cast('Executor', self))
             self._parked.add(task)
-        self._step_soon(task)
+        cast('Executor', super()).create_task(task)
         return task
 
     def begin(self, coroutine: Coroutine[Any, None, Any]) -> None:
         """Have a coroutine run, its first step at once; from a callback of the executor."""
         task = ParkedTask(coroutine, cast('Executor', self))
         self._parked.add(task)
-        self._step(task)
-
-    def _step(self, task: ParkedTask[Any]) -> None:
         task()
-
-    def _step_soon(self, task: ParkedTask[Any]) -> None:
-        cast('Executor', super()).create_task(task)
 
     def shutdown(self, *args: Any, **kwargs: Any) -> bool:
         """Stop, and end the coroutines that still wait."""
@@ -177,50 +171,16 @@ def _raise(error: Exception) -> None:
 
 
 def parking_events_executor(context: Context) -> Executor:
-    """
-    Return an EventsExecutor of Kilted that parks.
-
-    The one of rclpy crashes in native code where it has one node and a task raises; of this one
-    `spin_once` raises it.
-    """
+    """Return an EventsExecutor of Kilted that parks."""
 
     class ParkingEventsExecutor(_Parking, rclpy_implementation.EventsExecutor):
-        def __init__(self) -> None:
-            super().__init__(context=context)
-            self._raised: Exception | None = None
-
-        def _step_soon(self, task: ParkedTask[Any]) -> None:
-            rclpy_implementation.EventsExecutor.create_task(self, self._step, task)
-
-        def _step(self, task: ParkedTask[Any]) -> None:
-            try:
-                task()
-            except Exception as error:  # noqa: BLE001 -- raised by spin_once, which ends with this
-                self._raised = error
-
-        def spin_once(self, timeout_sec: float | None = None) -> None:
-            super().spin_once(timeout_sec)
-            self._raise()
-
-        def spin_until_future_complete(
-            self, future: Future[Any], timeout_sec: float | None = None
-        ) -> None:
-            super().spin_until_future_complete(future, timeout_sec)
-            self._raise()
-
-        def spin(self) -> None:
-            raise NotImplementedError('loop on spin_once(timeout_sec=...), see executor.spin')
-
-        def _raise(self) -> None:
-            raised, self._raised = self._raised, None
-            if raised is not None:
-                raise raised
+        pass
 
     # As rclpy.experimental does: traces of crashes in native code, and an end with the context.
     with suppress(OSError, RuntimeError):
         # There is none where stderr has no descriptor, as in some notebooks.
         faulthandler.enable()
-    executor: Any = ParkingEventsExecutor()
+    executor: Any = ParkingEventsExecutor(context=context)
     context.on_shutdown(executor.wake)
     return cast('Executor', executor)
 

@@ -277,6 +277,17 @@ def test_an_error_of_a_service_that_waited_ends_the_spin(executor: Any, node: Wa
         turn(executor, lambda: False)
 
 
+def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Waiting) -> None:
+    """EventsExecutor makes that task by itself, and crashes with its error if it has one node."""
+    node.action.register_goal_callback(lambda _: {}['broken'])
+    actions = ActionClient(node, Decide, 'decide')
+    turn(executor, actions.server_is_ready)
+    actions.send_goal_async(Decide.Goal())
+    with pytest.raises(KeyError, match='broken'):
+        turn(executor, lambda: False)
+    actions.destroy()
+
+
 @pytest.mark.skipif(parking.RCLPY_PARKS, reason='then it is for rclpy to say')
 def test_a_service_may_go_while_one_waits(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
