@@ -16,6 +16,7 @@ from typing import Any
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
 
+from swarm_consensus.nodes.dds_writes import retry_writes
 from swarm_consensus.nodes.host_addresses import AddressWatch, host_addresses, reaches_out
 from swarm_consensus.nodes.parking import RCLPY_PARKS, park_service
 from swarm_consensus.nodes.request_qos import REQUESTS
@@ -23,10 +24,6 @@ from swarm_consensus.nodes.request_qos import REQUESTS
 SUCCESS = TransitionCallbackReturn.SUCCESS
 FAILURE = TransitionCallbackReturn.FAILURE
 ERROR = TransitionCallbackReturn.ERROR
-
-# Fast DDS gives up a publication when its writer is busy with others for 100 ms, as it may be where
-# a machine has too much to do and robots come and go. What lasts a second does not pass by itself.
-PUBLISH_TRIES = 10
 
 # Exit code of a process that a restart would not help: something must be changed first.
 EXIT_CONFIGURATION = 2
@@ -45,25 +42,6 @@ class StartError(Exception):
         self.lasting = lasting
 
 
-def retrying(publish: Callable[[Any], object]) -> Callable[[Any], None]:
-    """
-    Return a `publish` that tries again where the middleware gives up.
-
-    :param publish: raises RCLError where the middleware gives up.
-    """
-
-    def publish_or_retry(message: Any) -> None:
-        for _ in range(PUBLISH_TRIES - 1):
-            try:
-                publish(message)
-                return
-            except rclpy_implementation.RCLError:
-                continue
-        publish(message)
-
-    return publish_or_retry
-
-
 class ManagedNode(LifecycleNode):
     """
     Lifecycle node whose work is in four methods without return values.
@@ -75,6 +53,7 @@ class ManagedNode(LifecycleNode):
     """
 
     def __init__(self, name: str, **arguments: Any) -> None:
+        retry_writes()
         # As DDS finds them a moment later.
         self._addresses = host_addresses()
         super().__init__(name, **arguments)
@@ -86,18 +65,6 @@ class ManagedNode(LifecycleNode):
         self.anew = False
         self._finished: Callable[[], object] = lambda: None
         self._finalized: Callable[[], object] = lambda: None
-
-    def create_publisher(self, *arguments: Any, **options: Any) -> Any:
-        """Create a publisher that retries."""
-        publisher = super().create_publisher(*arguments, **options)
-        publisher.publish = retrying(publisher.publish)
-        return publisher
-
-    def create_lifecycle_publisher(self, *arguments: Any, **options: Any) -> Any:
-        """Create a publisher that retries, and that is silent while the node is inactive."""
-        publisher = super().create_lifecycle_publisher(*arguments, **options)
-        publisher.publish = retrying(publisher.publish)
-        return publisher
 
     def create_service(self, *arguments: Any, **options: Any) -> Any:
         """
