@@ -12,6 +12,8 @@ from __future__ import annotations
 
 import atexit
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
+from functools import partial
 import gc
 from importlib.metadata import version
 import os
@@ -39,6 +41,7 @@ from swarm_consensus.nodes.parking import (
     parking_single_executor,
 )
 from swarm_consensus.nodes.participant import destroy_last_node
+from swarm_consensus.nodes.stall_watch import StallWatch
 from swarm_consensus.nodes.usage import usage, wants_help
 from swarm_consensus.runtime.garbage import tamed_garbage_collector
 
@@ -255,7 +258,8 @@ def _run_node(
             node.start()
         with tamed_garbage_collector():
             spinning = True
-            spin(executor, stop.event)
+            with closing(StallWatch(partial(executor.create_task, node.stalled))):
+                spin(executor, stop.event)
             leave(executor, node)
     except (*NO_STARTS, rclpy_implementation.RCLError) as error:
         if spinning:

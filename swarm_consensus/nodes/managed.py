@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import inspect
 import traceback
-from typing import Any
+from typing import Any, ClassVar
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
@@ -50,7 +50,11 @@ class ManagedNode(LifecycleNode):
     `configure`; it is called on cleanup, on shutdown and after a configure that failed half-way,
     so it must stand being called with only a part, or nothing, there. Set `autostart` in the
     constructor.
+
+    :cvar restartable: nothing is lost when its process begins anew.
     """
+
+    restartable: ClassVar[bool] = True
 
     def __init__(self, name: str, **arguments: Any) -> None:
         retry_writes()
@@ -142,6 +146,15 @@ class ManagedNode(LifecycleNode):
         if not reaches_out():
             return None
         return AddressWatch(self, self._addresses, is_alone, missed)
+
+    def stalled(self, seconds: float) -> None:
+        """Begin anew, or ask for it, after this process has stood still (see `StallWatch`)."""
+        what = f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
+        # Without `autostart` it would begin unconfigured, and its manager would not know.
+        if self.restartable and self.autostart:
+            self.start_anew(f'{what}: this node begins anew')
+        else:
+            self.get_logger().error(f'{what}: restart this node if they do not hear each other')
 
     def when_finished(self, callback: Callable[[], object]) -> None:
         """Have `callback` called in a shutdown, once only entities are left to destroy."""

@@ -81,6 +81,8 @@ class Body:
 class SimNode(ManagedNode):
     """The world of all robots."""
 
+    restartable = False
+
     def __init__(self) -> None:
         super().__init__('sim_node')
         self._settings = NodeParameters(

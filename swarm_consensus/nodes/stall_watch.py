@@ -1,0 +1,43 @@
+"""
+Whether this process has stood still for longer than a lease of DDS.
+
+After Ctrl-Z, a paused container or heavy swapping, participants drop each other and meet again in
+the same moment. Fast DDS then now and then never matches their endpoints again, on either side and
+without a word. Only a new participant cures that, and this side cannot see whether it is needed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import threading
+import time
+
+LOOK_S = 3.0
+# The lease of Fast DDS is 20 s from the last announcement, which may be 3 s old.
+STALL_S = 17.0
+
+
+class StallWatch:
+    """
+    Looks at the clock in a thread of its own: DDS goes on while a callback blocks the executor.
+
+    :param stalled: called in that thread after each stall, with its length in s.
+    """
+
+    def __init__(self, stalled: Callable[[float], object]) -> None:
+        self._stalled = stalled
+        self._closed = threading.Event()
+        self._looked_at = time.monotonic()
+        self._thread = threading.Thread(target=self._watch, name='stalls', daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        """Look no more."""
+        self._closed.set()
+        self._thread.join()
+
+    def _watch(self) -> None:
+        while not self._closed.wait(LOOK_S):
+            before, self._looked_at = self._looked_at, time.monotonic()
+            if self._looked_at - before > STALL_S:
+                self._stalled(self._looked_at - before)
