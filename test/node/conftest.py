@@ -11,6 +11,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
+from swarm_testing.swarm_processes import SHARED
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.client.features import Feature, Features
@@ -31,6 +32,14 @@ def patient_clients() -> Iterator[None]:
                 longer = given | dict.fromkeys(finite, WAIT_S)
                 patch.setattr(method, '__kwdefaults__', longer or None)
         yield
+
+
+@pytest.fixture(autouse=True)
+def shared_output() -> Iterator[None]:
+    """A test that fails shows what the robots of its module have printed."""
+    yield
+    for group in SHARED:
+        print(group.report())
 
 
 @pytest.fixture

@@ -37,13 +37,6 @@ def probe(swarm) -> Iterator[SwarmProbe]:
         yield it
 
 
-@pytest.fixture(autouse=True)
-def report(group) -> Iterator[None]:
-    """Print what the robots said; pytest shows it with a failed test."""
-    yield
-    print(group.report())
-
-
 def test_every_robot_takes_proposals_and_every_robot_reads_them_at_once(swarm, probe):
     for robot in swarm.names:
         value = f'from {robot}'.encode()

@@ -55,13 +55,6 @@ def probe(swarm) -> Iterator[SwarmProbe]:
         yield it
 
 
-@pytest.fixture(autouse=True)
-def report(group) -> Iterator[None]:
-    """Print what the robots said; pytest shows it with a failed test."""
-    yield
-    print(group.report())
-
-
 async def found(client, stream: str, count: int) -> list:
     """Return the first records of a stream, once there are so many."""
     end = time.monotonic() + WAIT_S

@@ -96,6 +96,12 @@ class Process:
         return self._child.poll() is None
 
     @property
+    def state(self) -> str:
+        """Whether it runs or how it has ended, for people."""
+        code = self._child.poll()
+        return 'runs' if code is None else f'exit code {code}'
+
+    @property
     def output(self) -> str:
         """All that it has printed so far."""
         with self._changed:
@@ -221,7 +227,7 @@ class ProcessGroup:
     def report(self) -> str:
         """Give the output of every process, for the report of a failed test."""
         return '\n'.join(
-            f'--- {process.name} (pid {process.pid})\n{process.output}'
+            f'--- {process.name} (pid {process.pid}, {process.state})\n{process.output}'
             for process in self.processes
         )
 

@@ -16,6 +16,8 @@ from swarm_testing.environment import UNWANTED, loopback_variables, process_envi
 from swarm_testing.processes import Process, ProcessGroup
 
 IN_CONTACT = 'in contact with a quorum'
+# Of the module that runs; a test that fails shows their output (test/node/conftest.py).
+SHARED: list[ProcessGroup] = []
 
 
 class SwarmProcesses:
@@ -80,7 +82,11 @@ def shared_processes(folder: Path) -> Iterator[ProcessGroup]:
         for name, value in loopback_variables(domain_id, folder).items():
             patch.setenv(name, value)
         with ProcessGroup(process_environment(domain_id, folder)) as group:
-            yield group
+            SHARED.append(group)
+            try:
+                yield group
+            finally:
+                SHARED.remove(group)
 
 
 @contextmanager
@@ -95,4 +101,3 @@ def shared_swarm(folder: Path, content: str) -> Iterator[SwarmProcesses]:
         robots.start()
         robots.wait_for_quorum()
         yield robots
-    print(group.report())
