@@ -13,9 +13,9 @@ from rcl_interfaces.srv import GetParameters, SetParameters
 import rclpy
 from rclpy.action import ActionClient, ActionServer
 from rclpy.context import Context
-from rclpy.executors import SingleThreadedExecutor
 from rclpy.parameter import Parameter
 
+from swarm_consensus.nodes.executor import make_executor
 from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
 
@@ -36,7 +36,7 @@ class NodeProbe:
         self.node = rclpy.create_node(
             name, namespace=namespace, context=self.context, start_parameter_services=False
         )
-        self._executor = SingleThreadedExecutor(context=self.context)
+        self._executor = make_executor(self.context)
         self._executor.add_node(self.node)
 
     def __enter__(self) -> NodeProbe:

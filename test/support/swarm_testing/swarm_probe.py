@@ -12,12 +12,13 @@ from typing import Any
 
 from action_msgs.msg import GoalStatus
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
-from rclpy.action import ActionClient
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.action import Decide
 from swarm_consensus.msg import Belief, Decision, SwarmStatus
+from swarm_consensus.nodes.action_client import ActionClient
+from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.srv import Propose, Read
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import LABELS
@@ -119,9 +120,9 @@ class SwarmProbe(NodeProbe):
             client.destroy()
         super().__exit__(kind, error, trace)
 
-    def _on_status(self, robot: str) -> Callable[[Any, Any], None]:
-        def hear(message: Any, info: Any) -> None:
-            if info['source_timestamp'] >= self._forgotten_ns.get(robot, 0):
+    def _on_status(self, robot: str) -> Callable[[Any], None]:
+        def hear(message: Any) -> None:
+            if stamp_to_ns(message.stamp) >= self._forgotten_ns.get(robot, 0):
                 self.statuses[robot] = message
 
         return hear
