@@ -11,7 +11,6 @@ from collections.abc import Callable, Sequence
 import ctypes
 import gc
 import importlib
-import inspect
 import io
 import json
 import os
@@ -72,8 +71,6 @@ def serve(descriptor: int) -> Callable[[], object]:
         importlib.import_module(name)
     # It looks through all that is installed, once a process.
     middleware.use_profile({})
-    # The first line that rclpy logs has `inspect` resolve the path of every module, and keep it.
-    inspect.getmodule(inspect.currentframe())
     gc.freeze()
     with socket.socket(fileno=descriptor) as requests:
         while True:

@@ -13,7 +13,7 @@ import time
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.demo.views import SIDE, any_view, look
+from swarm_consensus.demo.views import SIDE, any_view, look, scene_of
 from swarm_consensus.inference.calibration import fit_temperature
 from swarm_consensus.protocols.values import value
 
@@ -110,8 +110,9 @@ def _views(
 ) -> tuple[NDArray[np.float32], NDArray[np.int64]]:
     """Return pictures by unknown cameras, shape (n * each, SIDE * SIDE), and their digits."""
     pictures = np.empty((len(images) * each, SIDE * SIDE), dtype=np.float32)
+    scenes = [scene_of(image) for image in images]
     for row in range(len(pictures)):
-        picture = look(images[row // each], any_view(random), random)
+        picture = look(scenes[row // each], any_view(random), random)
         pictures[row] = picture.reshape(-1).astype(np.float32) / 255.0
     return pictures, np.repeat(targets, each)
 

@@ -27,7 +27,7 @@ from swarm_consensus.decision.types import Decision
 from swarm_consensus.demo.digits import LABELS, TrainedModel, train
 from swarm_consensus.demo.score import Score, Sign, fuse_centrally, guess
 from swarm_consensus.demo.stage import Stage
-from swarm_consensus.demo.views import look, view_of
+from swarm_consensus.demo.views import look, scene_of, view_of
 from swarm_consensus.protocols.values import value
 
 # Far more than it takes, as the machine may have other work.
@@ -302,7 +302,7 @@ class _Course:
         frame_id = f'sign_{number:04d}'
         subject = f'sign/{frame_id}'
         pictures = {
-            robot: look(model.signs[which], view_of(index), self._random)
+            robot: look(scene_of(model.signs[which]), view_of(index), self._random)
             for index, robot in enumerate(self._robots)
         }
         live = set(self._live)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import lru_cache
-
 import numpy as np
 from numpy.typing import NDArray
 from scipy import ndimage
@@ -53,16 +51,21 @@ def view_of(robot: int) -> View:
     return ROBOT_VIEWS[robot % len(ROBOT_VIEWS)]
 
 
-def look(sign: NDArray[np.float64], view: View, random: np.random.Generator) -> Image:
+def scene_of(sign: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return a sign of shape (8, 8), 0..1, in the camera's size and in a dark margin as wide."""
+    return np.pad(np.clip(ndimage.zoom(sign, SIDE / 8, order=1), 0.0, 1.0), SIDE)
+
+
+def look(scene: NDArray[np.float64], view: View, random: np.random.Generator) -> Image:
     """
     Take a picture of a sign.
 
-    :param sign: shape (8, 8), 0..1.
+    :param scene: from `scene_of`.
     :returns: shape (SIDE, SIDE), 0..255.
     """
     down, right = random.integers(-view.shift, view.shift, 2, endpoint=True)
     top, left = SIDE - down, SIDE - right
-    picture = _enlarged(sign.tobytes())[top : top + SIDE, left : left + SIDE].copy()
+    picture = scene[top : top + SIDE, left : left + SIDE].copy()
     if view.blur > 0:
         picture = ndimage.gaussian_filter(picture, view.blur)
     side = round(view.occlusion * SIDE)
@@ -71,13 +74,6 @@ def look(sign: NDArray[np.float64], view: View, random: np.random.Generator) -> 
         picture[row : row + side, column : column + side] = random.uniform(0.2, 0.8)
     picture = picture + random.normal(0.0, view.noise, picture.shape)
     return np.asarray(np.clip(picture * 255.0, 0.0, 255.0), dtype=np.uint8)
-
-
-@lru_cache(maxsize=1)
-def _enlarged(sign: bytes) -> NDArray[np.float64]:
-    """Return a sign in the camera's size, in a dark margin as wide; each is seen many times."""
-    enlarged = ndimage.zoom(np.frombuffer(sign).reshape(8, 8), SIDE / 8, order=1)
-    return np.pad(np.clip(enlarged, 0.0, 1.0), SIDE)
 
 
 def any_view(random: np.random.Generator) -> View:

@@ -91,10 +91,10 @@ def transaction_from_request(request: TransactionService.Request) -> Transaction
     return Transaction(tuple(operations))
 
 
-def fill_transaction_response(
+def fill_outcome(
     response: TransactionService.Response | KeyValueService.Response, answer: KeyValueResponse
 ) -> None:
-    """Write what became of a transaction into the response of its service."""
+    """Write the status and the result of a request into the response of its service."""
     response.status = int(answer.status)
     response.reason = answer.reason
     result = answer.result
@@ -130,7 +130,7 @@ def _ttl_ms(ttl_s: float) -> int:
 
 def fill_key_value_response(response: KeyValueService.Response, answer: KeyValueResponse) -> None:
     """Write what became of a change into the response of the `KeyValue` service."""
-    fill_transaction_response(response, answer)
+    fill_outcome(response, answer)
     if answer.result is not None:
         response.lease, response.ttl = answer.result.lease, answer.result.ttl_ms * 1e-3
 

@@ -94,7 +94,7 @@ class KeyValueServices(NodePart):
         self, request: Transaction.Request, response: Transaction.Response
     ) -> Transaction.Response:
         answer = await self._change(request, convert.transaction_from_request, TransactionRequest)
-        convert.fill_transaction_response(response, answer)
+        convert.fill_outcome(response, answer)
         return response
 
     async def _on_range(self, request: Range.Request, response: Range.Response) -> Range.Response:

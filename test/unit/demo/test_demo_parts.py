@@ -16,7 +16,7 @@ from swarm_consensus.demo.display import line, picture
 from swarm_consensus.demo.report import plot, rows
 from swarm_consensus.demo.score import Score, Sign, fuse_centrally, guess, share, wilson
 from swarm_consensus.demo.show import Moment, Options, Outcome, keep_showing, swarm_yaml
-from swarm_consensus.demo.views import ROBOT_VIEWS, SIDE, look, view_of
+from swarm_consensus.demo.views import ROBOT_VIEWS, SIDE, look, scene_of, view_of
 
 
 def signs() -> Score:
@@ -73,7 +73,7 @@ def test_views_are_reproducible_and_poor(robot: int) -> None:
     """One seed, one picture; and the picture is not the sign."""
     sign = np.linspace(0, 1, 64).reshape(8, 8)
     one, two, other = (
-        look(sign, view_of(robot), np.random.default_rng(seed)) for seed in (1, 1, 2)
+        look(scene_of(sign), view_of(robot), np.random.default_rng(seed)) for seed in (1, 1, 2)
     )
     assert one.shape == (SIDE, SIDE)
     assert one.dtype == np.uint8
@@ -90,7 +90,8 @@ def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
     random = np.random.default_rng(3)
     right = 0
     for sign, truth in zip(model.signs[:100], model.truths[:100], strict=True):
-        image = look(sign, view_of(0), random).reshape(1, 1, SIDE, SIDE).astype(np.float32) / 255
+        picture = look(scene_of(sign), view_of(0), random)
+        image = picture.reshape(1, 1, SIDE, SIDE).astype(np.float32) / 255
         (logits,) = session.run(None, {'image': image})
         right += int(logits.argmax() == truth)
     assert right > 50
