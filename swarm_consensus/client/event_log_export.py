@@ -16,6 +16,7 @@ from swarm_consensus.client.event_log import AsyncioEventLog
 from swarm_consensus.client.event_log_values import LogRecord
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.event_log.mcap_file import McapFile
+from swarm_consensus.nodes.dds_writes import retrying
 from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.nodes.executor import make_context
 from swarm_consensus.nodes.participant import destroy_last_node
@@ -83,7 +84,7 @@ async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> i
             if speed:
                 due_s = begun_s + (record.published_ns - first_ns) * 1e-9 / speed
                 await asyncio.sleep(max(0.0, due_s - time.monotonic()))
-            publisher.publish(record.data)
+            retrying(publisher.publish)(record.data)
             count += 1
         # What was sent last has its time to arrive.
         for publisher in publishers.values():

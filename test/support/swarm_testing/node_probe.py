@@ -15,6 +15,7 @@ from rclpy.action import ActionClient, ActionServer
 from rclpy.context import Context
 from rclpy.parameter import Parameter
 
+from swarm_consensus.nodes.dds_writes import retry_writes
 from swarm_consensus.nodes.executor import make_executor
 from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
@@ -31,6 +32,7 @@ class NodeProbe:
     """
 
     def __init__(self, namespace: str, name: str = 'probe') -> None:
+        retry_writes()
         self.context = Context()
         rclpy.init(context=self.context)
         self.node = rclpy.create_node(
