@@ -1,22 +1,25 @@
 """
 Writes to DDS are tried again where the middleware gives up.
 
-Fast DDS gives a write up when the history of its writer is full and the write has taken 100 ms, as
-it may on a machine with too much to do. Nothing was sent then, and rclpy raises RCLError, which
-would end the node. Most writes of services and actions are made inside rclpy, where no argument or
-subclass reaches them, so the methods of its native classes are wrapped.
+A writer of Fast DDS has one buffer more than its history is deep. The thread that sends old
+messages to a late reader holds one for a moment, and until that thread gets a core again a write
+may find none. Nothing was sent then, and rclpy raises RCLError, which would end the node.
+
+Most writes of services and actions are made inside rclpy, where no argument or subclass reaches
+them, so the methods of its native classes are wrapped.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cache
+import time
 from typing import Any
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
 
-# What lasts a second does not pass by itself.
-WRITE_TRIES = 10
+# Between the tries, which lets that thread run. What lasts four seconds does not pass by itself.
+PAUSES_S = tuple(0.001 * 2**n for n in range(12))
 
 _WRITES = {
     'Publisher': ('publish', 'publish_raw'),
@@ -46,11 +49,11 @@ def retrying(write: Callable[..., Any]) -> Callable[..., Any]:
     """Return a function that calls `write` again where that raises RCLError."""
 
     def write_or_retry(*arguments: Any) -> Any:
-        for _ in range(WRITE_TRIES - 1):
+        for pause_s in PAUSES_S:
             try:
                 return write(*arguments)
             except rclpy_implementation.RCLError:
-                continue
+                time.sleep(pause_s)
         return write(*arguments)
 
     return write_or_retry
