@@ -51,7 +51,7 @@ class ManagedNode(LifecycleNode):
     so it must stand being called with only a part, or nothing, there. Set `autostart` in the
     constructor.
 
-    :cvar restartable: nothing is lost when its process begins anew.
+    :cvar restartable: its process may begin anew after a stall.
     """
 
     restartable: ClassVar[bool] = True
@@ -64,6 +64,7 @@ class ManagedNode(LifecycleNode):
         self.autostart = True
         self.failure = ''
         self._lasting = False
+        self._is_active = False
         self.exit_code = 0
         # Whether its process is to begin anew when it has ended.
         self.anew = False
@@ -150,8 +151,8 @@ class ManagedNode(LifecycleNode):
     def stalled(self, seconds: float) -> None:
         """Begin anew, or ask for it, after this process has stood still (see `StallWatch`)."""
         what = f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
-        # Without `autostart` it would begin unconfigured, and its manager would not know.
-        if self.restartable and self.autostart:
+        # It must come back in the state that it is in: somebody may have chosen that.
+        if self.restartable and self.autostart and self._is_active:
             self.start_anew(f'{what}: this node begins anew')
         else:
             self.get_logger().error(f'{what}: restart this node if they do not hear each other')
@@ -179,10 +180,13 @@ class ManagedNode(LifecycleNode):
             result = self._attempt(self.activate)
             if result != SUCCESS:
                 super().on_deactivate(state)
+        self._is_active = result == SUCCESS
         return result
 
     def on_deactivate(self, state: LifecycleState) -> TransitionCallbackReturn:
         result = self._attempt(self.deactivate)
+        # After a failure rclpy stays active, after an error it does not.
+        self._is_active = result == FAILURE
         return result if result != SUCCESS else super().on_deactivate(state)
 
     def on_cleanup(self, state: LifecycleState) -> TransitionCallbackReturn:

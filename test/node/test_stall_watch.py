@@ -36,6 +36,8 @@ class Sample(ManagedNode):
 
     def spins(self):
         self.timer.cancel()
+        if sys.argv[1] == 'deactivated':
+            self.trigger_deactivate()
         print('now spinning')
 
 sys.exit(run(Sample))
@@ -59,7 +61,7 @@ def program(tmp_path, monkeypatch):
     return write
 
 
-@pytest.mark.parametrize('kind', ['restartable', 'with state', 'managed'])
+@pytest.mark.parametrize('kind', ['restartable', 'with state', 'managed', 'deactivated'])
 def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(processes, program, kind):
     node = processes.start([sys.executable, '-m', program(SAMPLE), kind], 'sample')
     node.wait_for_output('now spinning')
@@ -73,7 +75,8 @@ def test_a_node_begins_anew_after_a_stall_unless_it_would_lose_something(process
             probe.wait_for(lambda: node.output.count('now spinning') >= 2)
         else:
             assert told.endswith('restart this node if they do not hear each other')
-            assert probe.state('/sample') == ('unconfigured' if kind == 'managed' else 'active')
+            states = {'with state': 'active', 'managed': 'unconfigured', 'deactivated': 'inactive'}
+            assert probe.state('/sample') == states[kind]
             assert node.output.count('now spinning') == 1
     assert node.interrupt() == 0
 
