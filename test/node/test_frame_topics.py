@@ -1,0 +1,72 @@
+"""The thread of the runtime finds every frame, the most urgent first."""
+
+from __future__ import annotations
+
+import time
+
+import pytest
+from rclpy.lifecycle import LifecycleNode
+from rclpy.qos import QoSProfile
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.msg import Frame as FrameMessage
+from swarm_consensus.nodes.convert import FRAME_TOPICS
+from swarm_consensus.nodes.frame_topics import FrameTopics
+from swarm_consensus.nodes.serialized import frame_to_serialized
+from swarm_consensus.transport.frame import VERSION, FrameHeader, TrafficClass
+
+LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
+
+
+@pytest.fixture
+def link(ros_environment):
+    """The topics of a robot, and a function by which another one sends frames of some classes."""
+    with NodeProbe('/robot_2') as probe:
+        node = LifecycleNode('consensus_node', namespace='/robot_1', context=probe.context)
+        topics = FrameTopics(node, QoSProfile(depth=10))
+        publishers = {
+            each: probe.publisher(FrameMessage, FRAME_TOPICS[each]) for each in (LOG, BELIEF, BULK)
+        }
+        probe.wait_for(lambda: all(each.get_subscription_count() for each in publishers.values()))
+
+        def send(*classes):
+            for each in classes:
+                header = FrameHeader(VERSION, each, 1, 'robot_2', '', 1, 1, 1)
+                publishers[each].publish(frame_to_serialized(header, b'', b''))
+                assert publishers[each].wait_for_all_acked()
+
+        yield topics, send
+        topics.destroy()
+        node.destroy_node()
+
+
+def classes(frames):
+    return [frame.header.traffic_class for frame in frames]
+
+
+def test_the_most_urgent_topic_comes_first(link):
+    topics, send = link
+    send(BULK, BELIEF, LOG)
+    assert classes(topics.take(2)) == [LOG, BELIEF]
+    assert classes(topics.take(2)) == [BULK]
+
+
+def test_a_frame_ends_a_sleep_and_so_does_a_wake_that_came_before_it(link):
+    topics, send = link
+    began = time.monotonic()
+    topics.wake()
+    topics.wait(WAIT_S)
+    assert topics.take(10) == []
+    send(BULK)
+    topics.wait(WAIT_S)
+    assert time.monotonic() - began < WAIT_S
+    assert classes(topics.take(10)) == [BULK]
+
+
+def test_frames_from_before_a_start_are_forgotten(link):
+    topics, send = link
+    send(LOG, BELIEF, BULK, BULK)
+    topics.forget()
+    send(BELIEF)
+    assert classes(topics.take(10)) == [BELIEF]
