@@ -111,6 +111,7 @@ def make_executor(context: Context | None = None) -> Executor:
     context = rclpy.get_default_context() if context is None else context
     executor = EventsExecutor(context=context) if RCLPY_PARKS else parking_events_executor(context)
     # With exactly one node it crashes in native code when a task raises, and the error is lost.
+    # Two of these, as some executors get no real node.
     for _ in range(2):
         executor.add_node(_NoNode())
     return executor
