@@ -255,6 +255,9 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         lines = probe.wait_for(sent)
         assert {lines[budget][-1] for budget in budgets} == {20_000}
         assert max(lines[robot][-1] for robot in swarm.names) < 20_000
+        # Nobody believes anything yet, and a plot without lines shows no made-up dates.
+        assert page.locator('#plot_bytes .xtick').count() > 0
+        assert page.locator('#plot_beliefs .xtick').all_text_contents() == []
 
         def believed() -> dict[str, list[float]]:
             for robot in swarm.names:
@@ -271,6 +274,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         for robot in swarm.names:
             assert lines[robot][-1] == pytest.approx(0.7, abs=1e-6)
         assert lines['beliefs together'][-1] == pytest.approx(0.343 / (0.343 + 2 * 0.15**3))
+        assert page.locator('#plot_beliefs .xtick').count() > 0
         page.locator('#plots').scroll_into_view_if_needed()
         keep_screenshot(page, 'dashboard_over_time')
         # Another label is drawn at once, and is another line.

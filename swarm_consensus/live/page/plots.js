@@ -69,7 +69,7 @@ function color(robot) {
 // Names are those that others chose; plotly takes some markup in texts for what it looks like.
 const plain = (text) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 
-function layout(title, more) {
+function layout(lines, title, more) {
   const ink = getComputedStyle(document.body).color;
   const line = getComputedStyle($('plots')).borderTopColor;
   const axis = { gridcolor: line, linecolor: line, zerolinecolor: line, automargin: true };
@@ -84,7 +84,8 @@ function layout(title, more) {
     hovermode: 'closest',
     // What people have zoomed to stays while data come.
     uirevision: title,
-    xaxis: { ...axis, type: 'date', nticks: 6, tickangle: 0 },
+    // Without lines plotly would label the axis with days of the year 2000.
+    xaxis: { ...axis, type: 'date', nticks: 6, tickangle: 0, showticklabels: lines.length > 0 },
     yaxis: { ...axis, rangemode: 'tozero', title: { text: title }, ...more },
   };
 }
@@ -102,7 +103,7 @@ function line(name, values, more = {}) {
 }
 
 const react = (place, lines, title, more) =>
-  window.Plotly.react(place, lines, layout(title, more), { displayModeBar: false, responsive: true });
+  window.Plotly.react(place, lines, layout(lines, title, more), { displayModeBar: false, responsive: true });
 
 function drawBytes(robots) {
   const lines = [];
