@@ -9,7 +9,7 @@ import math
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.inference.session import ModelInfo
-from swarm_consensus.inference.statistics import Counters, Quantiles
+from swarm_consensus.inference.statistics import Counters, Quantiles, Window
 from swarm_consensus.nodes.model_adoption import AdoptionCounters
 from swarm_consensus.protocols.values import value
 
@@ -35,9 +35,9 @@ class Report:
     info: ModelInfo
     counters: Counters
     adoption: AdoptionCounters
-    latency: Quantiles
-    preprocess: Quantiles
-    run: Quantiles
+    latency: Window
+    preprocess: Window
+    run: Window
     since_frame: float
     input_timeout: float
     topic: str
@@ -63,7 +63,7 @@ class Diagnostics:
         self._before = Counters()
 
     def status(self, report: Report) -> DiagnosticStatus:
-        """Return the status to publish."""
+        """Return the level and the sentence; `numbers` has the values that go with them."""
         now = report.counters
         new = {
             field.name: getattr(now, field.name) - getattr(self._before, field.name)
@@ -72,12 +72,13 @@ class Diagnostics:
         self._before = replace(now)
         level, message = judge(report, new)
         return DiagnosticStatus(
-            level=level,
-            name=self._name,
-            message=message,
-            hardware_id=self._robot,
-            values=[KeyValue(key=key, value=value) for key, value in _values(report).items()],
+            level=level, name=self._name, message=message, hardware_id=self._robot
         )
+
+
+def numbers(report: Report) -> list[KeyValue]:
+    """Return the values of a status."""
+    return [KeyValue(key=key, value=value) for key, value in _values(report).items()]
 
 
 def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
@@ -113,7 +114,7 @@ def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
 def _values(report: Report) -> dict[str, str]:
     values = {field.name: str(getattr(report.counters, field.name)) for field in fields(Counters)}
     for name in ('latency', 'preprocess', 'run'):
-        quantiles = getattr(report, name)
+        quantiles = getattr(report, name).quantiles()
         for field in fields(Quantiles):
             seconds = getattr(quantiles, field.name)
             if not math.isnan(seconds):

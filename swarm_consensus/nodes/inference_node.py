@@ -40,7 +40,7 @@ from swarm_consensus.inference.worker import Worker
 from swarm_consensus.nodes.belief_rate import BeliefRate
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.host_addresses import AddressWatch
-from swarm_consensus.nodes.inference_diagnostics import Diagnostics, Report
+from swarm_consensus.nodes.inference_diagnostics import Diagnostics, Report, numbers
 from swarm_consensus.nodes.inference_output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.nodes.inference_status import BLIND, inference_status
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -342,9 +342,9 @@ class InferenceNode(ManagedNode):
             info=self._loaded.model.info,
             counters=self._counters,
             adoption=self._adoption.counters,
-            latency=self._latency.quantiles(),
-            preprocess=self._preprocess.quantiles(),
-            run=self._run.quantiles(),
+            latency=self._latency,
+            preprocess=self._preprocess,
+            run=self._run,
             since_frame=time.monotonic() - self._last_frame,
             input_timeout=values['input_timeout'],
             topic=self._subscription.topic_name,
@@ -356,9 +356,11 @@ class InferenceNode(ManagedNode):
             last_error=self._last_error,
         )
         status = self._diagnostics.status(report)
-        message = DiagnosticArray(status=[status])
-        message.header.stamp = self.get_clock().now().to_msg()
-        self._diagnostics_publisher.publish(message)
+        if self._diagnostics_publisher.get_subscription_count():
+            status.values = numbers(report)
+            message = DiagnosticArray(status=[status])
+            message.header.stamp = self.get_clock().now().to_msg()
+            self._diagnostics_publisher.publish(message)
         if self._subject:
             self._status_publisher.publish(inference_status(status, self._subject))
         self._say_blind(status)

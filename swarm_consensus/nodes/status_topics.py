@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from builtin_interfaces.msg import Time
 from diagnostic_msgs.msg import DiagnosticArray
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
@@ -82,13 +81,12 @@ class StatusTopics(NodePart):
             return
         self._status = output.status
         self._statuses.publish(convert.status_to_message(output.status, stamp))
-        self._diagnostics.publish(self._diagnosis(output.status, stamp))
-
-    def _diagnosis(self, status: RobotStatus, stamp: Time) -> DiagnosticArray:
         name_conflicts, executor = self._name_conflicts, self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
-        name = self._node.get_fully_qualified_name()
-        array = DiagnosticArray(status=[diagnosis(status, name, name_conflicts.conflict)])
-        array.header.stamp = stamp
-        return array
+        if self._diagnostics.get_subscription_count():
+            name = self._node.get_fully_qualified_name()
+            status = diagnosis(output.status, name, name_conflicts.conflict)
+            array = DiagnosticArray(status=[status])
+            array.header.stamp = stamp
+            self._diagnostics.publish(array)
