@@ -8,7 +8,8 @@ changes a second, and making and publishing messages for nobody took a third of 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Collection
+from itertools import count, repeat
 import threading
 
 from rclpy.event_handler import PublisherEventCallbacks, QoSPublisherMatchedInfo
@@ -61,7 +62,7 @@ class KeyEvents:
             self._sequence = 0
             self._waiting.clear()
 
-    def publish(self, events: Iterable[Event | int]) -> None:
+    def publish(self, events: Collection[Event | int]) -> None:
         """
         Publish changes, or keep them for the first subscriber.
 
@@ -69,9 +70,8 @@ class KeyEvents:
         """
         now_ns = self._node.get_clock().now().nanoseconds
         with self._lock:
-            for event in events:
-                self._sequence += 1
-                self._waiting.append((self._sequence, now_ns, event))
+            self._waiting.extend(zip(count(self._sequence + 1), repeat(now_ns), events))
+            self._sequence += len(events)
             if self._has_subscriber:
                 self._publish_waiting()
 

@@ -11,6 +11,7 @@ generated code.
 
 from __future__ import annotations
 
+from functools import lru_cache
 import struct
 
 from swarm_consensus.nodes.cdr import (
@@ -44,21 +45,24 @@ _LITTLE = _LAYOUTS[ENCAPSULATION[:2]]
 
 def frame_to_serialized(header: FrameHeader, batch: bytes, signature: bytes = b'') -> bytes:
     """Return the serialized message that carries a frame."""
-    sender, to = header.sender.encode(), header.to.encode()
-    data = bytearray(
-        _LITTLE.head.pack(header.version, header.traffic_class, header.swarm, len(sender) + 1)
-    )
+    size = len(batch)
+    address = _address(header.version, header.traffic_class, header.swarm, header.sender, header.to)
+    numbers = _LITTLE.numbers.pack(header.incarnation, header.nonce, header.sequence, size)
+    length = _LITTLE.length.pack(len(signature))
+    return b''.join((address, numbers, batch, bytes(-size % 4), length, signature))
+
+
+@lru_cache(maxsize=1024)
+def _address(version: int, traffic_class: int, swarm: int, sender: str, to: str) -> bytes:
+    """Return what stands ahead of the numbers: the same in all frames of a class to a robot."""
+    sender_name, to_name = sender.encode(), to.encode()
+    data = bytearray(_LITTLE.head.pack(version, traffic_class, swarm, len(sender_name) + 1))
     data[:ORIGIN] = ENCAPSULATION
-    data += sender
+    data += sender_name
     data += bytes(1 + -(len(data) + 1) % 4)
-    data += _LITTLE.length.pack(len(to) + 1)
-    data += to
+    data += _LITTLE.length.pack(len(to_name) + 1)
+    data += to_name
     data += bytes(1 + -(len(data) + 1 - ORIGIN) % 8)
-    data += _LITTLE.numbers.pack(header.incarnation, header.nonce, header.sequence, len(batch))
-    data += batch
-    data += bytes(-len(data) % 4)
-    data += _LITTLE.length.pack(len(signature))
-    data += signature
     return bytes(data)
 
 

@@ -70,10 +70,9 @@ class _Session(Generic[OutcomeT]):
 
 def parse_request_id(request_id: str) -> tuple[str, int]:
     """Return session and sequence number of a request id."""
-    session, mark, digits = request_id.rpartition('#')
+    session, _, digits = request_id.rpartition('#')
     if (
-        mark
-        and session
+        session
         and digits.isascii()
         and digits.isdigit()
         and digits[0] != '0'

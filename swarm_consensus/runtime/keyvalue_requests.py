@@ -229,6 +229,8 @@ class KeyValueRequests(Feature):
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """End the ranges whose deadline has passed; the log ends changes itself."""
+        if not self._ranges:
+            return
         late = [key for key, waiting in self._ranges.items() if waiting.deadline_ns <= now_ns]
         for request_id in late:
             if self._raft.status().has_quorum:
@@ -240,4 +242,5 @@ class KeyValueRequests(Feature):
                 self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
     def _tell(self, outputs: list[Output]) -> None:
-        outputs.extend(WatchNotification(key, events) for key, events in self._watches.take())
+        for key, events in self._watches.take():
+            outputs.append(WatchNotification(key, events))

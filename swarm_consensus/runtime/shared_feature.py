@@ -68,7 +68,6 @@ LOOK_DIGESTS = 20
 NAMED_MAX = 10
 
 
-
 def replica_config(config: RuntimeConfig) -> crdt.ReplicaConfig:
     """Return the settings of the replica."""
     digest_ticks = max(1, config.shared_digest_ns // config.tick_ns)
@@ -207,6 +206,8 @@ class SharedFeature(Feature):
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
         """End the requests whose deadline has passed."""
+        if not self._early and not self._waiting:
+            return
         while self._early and self._early[0][1] <= now_ns:
             request, _ = self._early.popleft()
             reason = 'this robot has not heard yet how the shared state stands'
@@ -239,9 +240,8 @@ class SharedFeature(Feature):
 
         :param ticks_max: most that are made up for after a pause.
         """
-        self._stirred = True
-        if self._held is None:
-            self.replica.pass_time(min(ticks, ticks_max))
+        if self._held is not None or self.replica.pass_time(min(ticks, ticks_max)) or self._early:
+            self._stirred = True
 
     def look_around(self) -> None:
         """Compare with the others soon: a robot was away."""

@@ -157,6 +157,13 @@ _BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
 _URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK
 _URGENT |= {KnownFormat, NotNamed, StopNews}
+# Of two classes the later one holds; what stands in none travels with the log.
+_CLASSES: dict[type, TrafficClass] = {
+    **dict.fromkeys(_BELIEF, TrafficClass.BELIEF),
+    **dict.fromkeys(_AGREEMENT, TrafficClass.AGREEMENT),
+    **dict.fromkeys(_BULK, TrafficClass.BULK),
+    **dict.fromkeys(_URGENT, TrafficClass.ELECTION),
+}
 
 
 def command_codec(types: Sequence[type[ReplicatedType]]) -> Codec[AnyCommand]:
@@ -173,10 +180,4 @@ def format_of(command: AnyCommand) -> int:
 
 def traffic_class(message: object) -> TrafficClass:
     """Return the class in which a message travels."""
-    if type(message) in _URGENT:
-        return TrafficClass.ELECTION
-    if type(message) in _BULK:
-        return TrafficClass.BULK
-    if type(message) in _AGREEMENT:
-        return TrafficClass.AGREEMENT
-    return TrafficClass.BELIEF if type(message) in _BELIEF else TrafficClass.LOG
+    return _CLASSES.get(type(message), TrafficClass.LOG)

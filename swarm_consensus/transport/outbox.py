@@ -54,7 +54,11 @@ class EnqueueResult(Enum):
     @property
     def taken(self) -> bool:
         """Whether the message will leave."""
-        return self in (EnqueueResult.QUEUED, EnqueueResult.REPLACED)
+        return self in _TAKEN
+
+
+# An Enum is slow to give its members, and each message passes here.
+_TAKEN = _QUEUED, _REPLACED = EnqueueResult.QUEUED, EnqueueResult.REPLACED
 
 
 @dataclass(slots=True)
@@ -102,7 +106,7 @@ class ClassTraffic:
     pressure: float
 
 
-@dataclass(slots=True)
+@value
 class _Waiting:
     to: tuple[str, ...]
     data: bytes
@@ -245,9 +249,9 @@ class Outbox(Generic[MessageT]):
         if older is None:
             self._waiting += 1
             count.waiting += 1
-            return EnqueueResult.QUEUED
+            return _QUEUED
         count.coalesced += 1
-        return EnqueueResult.REPLACED
+        return _REPLACED
 
     def waiting(self, traffic_class: TrafficClass) -> int:
         """Return how many messages of a class have not left yet."""

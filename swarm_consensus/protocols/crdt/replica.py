@@ -106,14 +106,19 @@ class Replica(LocalWrites):
 
     # -- the others -------------------------------------------------------------------------------
 
-    def pass_time(self, ticks: int) -> None:
-        """Let several ticks pass: the same as so many calls of `tick`, for less."""
+    def pass_time(self, ticks: int) -> bool:
+        """
+        Let several ticks pass: the same as so many calls of `tick`, for less.
+
+        :returns: whether that may have effects.
+        """
         if self.used or self._peers.busy:
             for _ in range(ticks):
                 self.tick()
-        else:
-            self._ticks += ticks
-            self._peers.rest(ticks)
+            return True
+        self._ticks += ticks
+        self._peers.rest(ticks)
+        return self._flush_tick is not None
 
     def tick(self) -> None:
         """Let a tick pass."""

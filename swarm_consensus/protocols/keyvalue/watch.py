@@ -99,25 +99,20 @@ class _Watch:
         return not self.first and not self.last and event.index >= self.from_index
 
 
-def _size(events: Collection[Event]) -> int:
-    size = len(events) * EVENT_OVERHEAD_BYTES
-    for event in events:
-        size += len(event.key) + len(event.value)
-    return size
-
-
 class Watches:
     """
     The newest changes, and who watches them.
 
     :param from_index: log index from which on changes will be told to it.
     :ivar from_index: the oldest log index from which all changes are kept.
+    :ivar _sizes: the bytes that each event counts for.
     :ivar _dropped: number of events that were kept once: the number of the first one kept.
     """
 
     def __init__(self, from_index: int = 1) -> None:
         self.from_index = from_index
         self._events: deque[Event] = deque()
+        self._sizes: deque[int] = deque()
         self._bytes = 0
         self._dropped = 0
         self._watches: dict[int, _Watch] = {}
@@ -160,30 +155,33 @@ class Watches:
 
     def happened(self, events: Collection[Event]) -> list[WatchEnded]:
         """Keep the changes of log entries, in order; returns the watches that end by that."""
+        sizes = [len(event.key) + len(event.value) + EVENT_OVERHEAD_BYTES for event in events]
         self._events.extend(events)
-        self._bytes += _size(events)
+        self._sizes.extend(sizes)
+        self._bytes += sum(sizes)
         self._news = True
         dropped = self._drop_oldest()
         if not dropped:
             return []
+        first = self._dropped
+        self._dropped += len(dropped)
         slow = [
             key
             for key, watch in self._watches.items()
-            if any(map(watch.wants, dropped[max(0, watch.place - self._dropped) :]))
+            if watch.place < self._dropped
+            and any(map(watch.wants, dropped[max(0, watch.place - first) :]))
         ]
-        self._dropped += len(dropped)
         # An index of which one change is gone is no place to begin at.
         self.from_index = dropped[-1].index + 1
-        return [self._end(key, WatchEnd.TOO_SLOW) for key in sorted(slow)]
+        return [self._end(key, WatchEnd.TOO_SLOW) for key in sorted(slow)] if slow else []
 
     def _drop_oldest(self) -> list[Event]:
         """Return the oldest changes, for which there is no room any more."""
-        oldest = self._events.popleft
-        dropped = [oldest() for _ in range(len(self._events) - EVENTS_MAX)]
-        self._bytes -= _size(dropped)
-        while self._bytes > EVENT_BYTES_MAX:
-            dropped.append(oldest())
-            self._bytes -= _size(dropped[-1:])
+        events, sizes = self._events, self._sizes
+        dropped = []
+        while len(events) > EVENTS_MAX or self._bytes > EVENT_BYTES_MAX:
+            dropped.append(events.popleft())
+            self._bytes -= sizes.popleft()
         return dropped
 
     def _end(self, key: int, end: WatchEnd) -> WatchEnded:
@@ -198,6 +196,7 @@ class Watches:
         """
         self._dropped += len(self._events)
         self._events.clear()
+        self._sizes.clear()
         self._bytes = 0
         self.from_index = index + 1
         lost = [key for key, watch in self._watches.items() if watch.from_index <= index]
