@@ -72,6 +72,9 @@ class SubjectServices(NodePart):
     def deliver(self, output: DecisionMade | DecideProgress) -> None:
         """Publish a decision, or tell a goal how far it has come."""
         if isinstance(output, DecisionMade):
+            if self._driver is not None:
+                # The leader tells its followers first: they wait for the same decision.
+                self._driver.flush()
             self._decisions.publish(convert.decision_to_message(output.decision, self._stamp()))
         else:
             self._requests.in_turn(self._feedback, output)

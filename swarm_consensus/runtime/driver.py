@@ -86,6 +86,7 @@ class Driver:
         patience_s: float = 0.1,
     ) -> None:
         self._open_runtime = open_runtime
+        self._runtime: Steppable | None = None
         self._deliver = deliver
         self._failed = failed
         self._inbox = inbox
@@ -130,6 +131,11 @@ class Driver:
             self._asleep = False
             self._inbox.wake()
 
+    def flush(self) -> None:
+        """Send now what would be sent before the thread sleeps; for `deliver`, in the thread."""
+        if self._runtime is not None and not self._inputs:
+            self._runtime.flush()
+
     def stop(self, timeout_s: float = 10.0) -> None:
         """
         End the thread after the step it is in; what is queued is not looked at any more.
@@ -145,7 +151,7 @@ class Driver:
 
     def _run(self) -> None:
         try:
-            runtime = self._open_runtime()
+            self._runtime = runtime = self._open_runtime()
         except Exception as error:  # noqa: BLE001 -- handed to the caller of start()
             self._open_error = error
             self._opened.set()
