@@ -36,7 +36,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search test bench soak lint set-up clean
+.PHONY: help demo demo-search demo-gazebo gazebo test bench soak lint set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -50,6 +50,13 @@ demo:  ## five robots read road signs together; the leader is killed half-way
 demo-search:  ## five robots with cameras search four rooms in a simulation, in one process
 	@$(SET_UP) demo sim
 	@$(BIN)/swarm sim --robots 5 --headless
+
+demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1)
+	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui)
+
+gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this machine has one
+	@$(SET_UP) demo
+	@$(BIN)/python build_support/install_gazebo.py
 
 # Jazzy is tested where it differs: with real nodes. Style and the rooms below are the same.
 WITH_NODES := $(wildcard test/node test/launch test/package)

@@ -228,6 +228,7 @@ setup(
             f'inference_node = {PACKAGE}.nodes.inference_node:main',
             f'consensus_node = {PACKAGE}.nodes.consensus_node:main',
             f'sim_node = {PACKAGE}.sim.sim_node:main',
+            f'gazebo_node = {PACKAGE}.sim.gazebo.gazebo_node:main',
             f'view_node = {PACKAGE}.live.view_node:main',
             f'agent_node = {PACKAGE}.agents.agent_node:main',
             f'nav_worker = {PACKAGE}.workers.nav_worker:main',

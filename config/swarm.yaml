@@ -744,7 +744,7 @@ velocity_gate:
   # Likewise, turning. Between 0 and 1 rad/s.
   #angular_at_rest: 0.02
 
-# The world of `swarm sim FILE --ros` and sim.launch.py; parameters of sim_node.
+# The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).
 simulation:
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true

@@ -1,5 +1,5 @@
-# What ros_gz_bridge carries between Gazebo and ROS, in its own form. `{namespace}` stands for each robot
-# in turn (launch/gazebo.launch.py); entries without it are there once.
+# The topics between Gazebo and ROS, in the format of ros_gz_bridge. An entry with `{namespace}` is
+# repeated for each robot. A `lazy` sensor renders only while its ROS topic has a subscriber.
 - ros_topic_name: /clock
   gz_topic_name: /clock
   ros_type_name: rosgraph_msgs/msg/Clock
@@ -25,23 +25,28 @@
   ros_type_name: sensor_msgs/msg/LaserScan
   gz_type_name: gz.msgs.LaserScan
   direction: GZ_TO_ROS
+  lazy: true
 - ros_topic_name: '{namespace}/camera/image_raw'
   gz_topic_name: '{namespace}/camera/image_raw'
   ros_type_name: sensor_msgs/msg/Image
   gz_type_name: gz.msgs.Image
   direction: GZ_TO_ROS
+  lazy: true
 - ros_topic_name: '{namespace}/camera/camera_info'
   gz_topic_name: '{namespace}/camera/camera_info'
   ros_type_name: sensor_msgs/msg/CameraInfo
   gz_type_name: gz.msgs.CameraInfo
   direction: GZ_TO_ROS
+  lazy: true
 - ros_topic_name: '{namespace}/camera/depth/image_raw'
   gz_topic_name: '{namespace}/camera/depth/image_raw'
   ros_type_name: sensor_msgs/msg/Image
   gz_type_name: gz.msgs.Image
   direction: GZ_TO_ROS
+  lazy: true
 - ros_topic_name: '{namespace}/camera/depth/camera_info'
   gz_topic_name: '{namespace}/camera/depth/camera_info'
   ros_type_name: sensor_msgs/msg/CameraInfo
   gz_type_name: gz.msgs.CameraInfo
   direction: GZ_TO_ROS
+  lazy: true

@@ -10,40 +10,18 @@ list only becomes launch actions. The nodes configure and activate themselves (p
 
 from __future__ import annotations
 
-from pathlib import Path
-import shutil
-import tempfile
-
 from launch import LaunchContext, LaunchDescription
 from launch.action import Action
 from launch.actions import (
     DeclareLaunchArgument,
-    EmitEvent,
-    LogInfo,
     OpaqueFunction,
-    RegisterEventHandler,
 )
-from launch.event_handlers import OnProcessExit, OnShutdown
-from launch.events import matches_action
-from launch.events.process import ProcessExited, ShutdownProcess
-from launch.substitutions import LaunchConfiguration, PathJoinSubstitution
-from launch_ros.actions import Node
+from launch.substitutions import PathJoinSubstitution
 from launch_ros.substitutions import FindPackageShare
 
-from swarm_consensus.composition import middleware
-from swarm_consensus.composition.compose import compose, compose_view
-from swarm_consensus.composition.parameter_file import (
-    Prepared,
-    logger_name,
-    prepare,
-    tool_environment,
-)
+from swarm_consensus.cli._launch import actions_of, argument, load
+from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.simulated import simulated
-from swarm_consensus.composition.supervision import EXIT_CONFIGURATION
-from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
-
-RESPAWN_DELAY = 2.0  # s
 
 
 def generate_launch_description() -> LaunchDescription:
@@ -111,88 +89,8 @@ def generate_launch_description() -> LaunchDescription:
 
 def _nodes(context: LaunchContext) -> list[Action]:
     """Return the actions for the nodes of the swarm."""
-
-    def argument(name: str) -> str:
-        return LaunchConfiguration(name).perform(context)
-
-    def names(argument_name: str) -> list[str]:
-        return [name.strip() for name in argument(argument_name).split(',') if name.strip()]
-
-    # robot.launch.py gives its robot under both names.
-    robots = list(dict.fromkeys(names('robots') + names('robot')))
-    guests = names('guests')
-    swarm = load_swarm(
-        argument('swarm_file'), robots=robots if robots or guests else None, guests=guests
-    )
-    wanted = robots + guests
-    folder = Path(tempfile.mkdtemp(prefix='swarm_'))
-    actions: list[Action] = [
-        RegisterEventHandler(
-            OnShutdown(on_shutdown=lambda event, context: shutil.rmtree(folder, True))
-        )
-    ]
-    use_sim_time = 'true' in (argument('use_sim_time'), argument('simulation'))
-    if argument('simulation') == 'true':
-        specs = simulated(swarm)
-    else:
-        specs = compose(swarm, use_sim_time=use_sim_time)
-    # The world belongs to no robot.
-    specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]
-    if argument('view') == 'true':
-        specs.append(compose_view(swarm, use_sim_time=use_sim_time))
-        actions.append(_frame_of_markers(tool_environment(swarm.network, folder)))
-    warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
-    actions += [LogInfo(msg=warning) for warning in warnings]
-    for spec in specs:
-        node = _node(prepare(spec, folder), argument('log_level'), argument('respawn') == 'true')
-        actions += [node, _give_up_on_wrong_configuration(node, spec.full_name)]
-    return actions
-
-
-def _node(prepared: Prepared, log_level: str, respawn: bool) -> Node:
-    spec = prepared.spec
-    return Node(
-        package=spec.package,
-        executable=spec.executable,
-        name=spec.name,
-        namespace=spec.namespace,
-        parameters=[str(prepared.parameter_file)],
-        remappings=list(spec.remappings),
-        ros_arguments=['--log-level', f'{logger_name(spec)}:={log_level}'],
-        additional_env=dict(prepared.environment),
-        output='screen',
-        emulate_tty=True,
-        respawn=respawn,
-        respawn_delay=RESPAWN_DELAY,
-    )
-
-
-def _frame_of_markers(environment: dict[str, str]) -> Node:
-    """
-    Return what makes the frame of the markers known to tf.
-
-    RViz shows nothing in a frame that it never heard of, and in a swarm without localisation nobody
-    else may speak of it. A frame more beside those that are there harms none.
-    """
-    frame = next(each.default for each in VIEW_PARAMETERS if each.name == 'frame_id')
-    return Node(
-        package='tf2_ros',
-        executable='static_transform_publisher',
-        name='swarm_view_frame',
-        arguments=['--frame-id', str(frame), '--child-frame-id', 'swarm_view'],
-        additional_env=environment,
-    )
-
-
-def _give_up_on_wrong_configuration(node: Node, name: str) -> Action:
-    """Return the action that keeps a node from being restarted where that would not help."""
-
-    def exited(event: ProcessExited, context: LaunchContext) -> list[Action] | None:
-        if event.returncode != EXIT_CONFIGURATION or context.is_shutdown:
-            return None
-        return [
-            LogInfo(msg=f'{name} is not restarted: what it said must be set right first'),
-            EmitEvent(event=ShutdownProcess(process_matcher=matches_action(node))),
-        ]
-
-    return RegisterEventHandler(OnProcessExit(target_action=node, on_exit=exited))
+    swarm = load(context, argument(context, 'swarm_file'))
+    simulation = argument(context, 'simulation') == 'true'
+    use_sim_time = simulation or argument(context, 'use_sim_time') == 'true'
+    specs = simulated(swarm) if simulation else compose(swarm, use_sim_time=use_sim_time)
+    return actions_of(context, swarm, specs, use_sim_time=use_sim_time)

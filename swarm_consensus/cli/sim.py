@@ -3,9 +3,15 @@
 from __future__ import annotations
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 import statistics
 import sys
+import tempfile
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from swarm_consensus.composition.swarm import Swarm
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -24,14 +30,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='run the nodes of the file in a world with walls, lidars and cameras, until Ctrl-C',
     )
     parser.add_argument(
+        '--gazebo',
+        action='store_true',
+        help='as --ros, in Gazebo; without a file, three robots search and the leader is killed',
+    )
+    parser.add_argument('--gui', action='store_true', help="with --gazebo: open Gazebo's window")
+    for name, what in (('world', 'SDF world'), ('model', 'SDF robot'), ('bridge', 'bridge YAML')):
+        parser.add_argument(f'--{name}', default='', help=f'with FILE --gazebo: your own {what}')
+    parser.add_argument(
+        '--animation', type=Path, help='with --gazebo and no file: record the search as this GIF'
+    )
+    parser.add_argument(
         '--factor',
         type=float,
-        help='with --ros: how much faster than real time (default: as in the file)',
+        help='with --ros or --gazebo: how much faster than real time (default: as in the file)',
     )
     parser.add_argument(
         '--tasks',
         action='store_true',
-        help='with --ros: the robots look for objects, agree where they are, and drive to each',
+        help='with --ros or --gazebo: the robots find objects, share a map, and drive to each',
     )
     parser.add_argument('--loss', type=float, help='share of frames lost, 0..1 (default: 0)')
     parser.add_argument(
@@ -57,7 +74,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--headless',
         action='store_true',
-        help='no effect: there is never a window',
+        help='no effect: there is no window without --gui',
     )
 
 
@@ -71,12 +88,15 @@ def run(arguments: argparse.Namespace) -> int:
         print(f'--seconds is {seconds:g}, give up to 86400', file=sys.stderr)
         return 2
     try:
+        if arguments.gazebo:
+            return _gazebo(arguments)
+        _refuse(arguments, 'gui world model bridge animation', 'goes with --gazebo')
         if arguments.ros:
             return _ros(arguments)
         if arguments.factor is not None:
-            raise ValueError('--factor goes with --ros: else time is as fast as it can be')
+            raise ValueError('--factor goes with --ros or --gazebo: other runs are not paced')
         if arguments.tasks:
-            raise ValueError('--tasks goes with --ros: a search without ROS has its own tasks')
+            raise ValueError('--tasks goes with --ros or --gazebo: the search has its own tasks')
         if arguments.file is None:
             return _search(arguments)
         return _file(arguments)
@@ -92,51 +112,79 @@ def _seed(arguments: argparse.Namespace) -> int:
     return 1 if arguments.seed is None else int(arguments.seed)
 
 
-def _ros(arguments: argparse.Namespace) -> int:
-    from swarm_consensus.cli.up import run_nodes
-    from swarm_consensus.composition.simulated import simulated, with_tasks_at_objects
+def _refuse(arguments: argparse.Namespace, names: str, reason: str) -> None:
+    for name in names.split():
+        if getattr(arguments, name):
+            raise ValueError(f'--{name} {reason}')
+
+
+def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
+    """Return the swarm of a file, with the options that override its settings."""
     from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
     from swarm_consensus.composition.swarm_file import load_swarm
     from swarm_consensus.composition.value_check import check_value
     from swarm_consensus.nodes.robot_settings import resized
-    from swarm_consensus.sim.settings import arena_from
-    from swarm_consensus.simulation.embedded.physics import missing
 
-    if arguments.file is None:
-        raise ValueError('--ros starts the robots of a swarm.yaml: name it')
-    for name in ('loss', 'seconds', 'split'):
-        if getattr(arguments, name):
-            raise ValueError(
-                f'--{name} goes without --ros: there, walls and distance part the robots'
-            )
-    swarm = load_swarm(arguments.file)
+    swarm = load_swarm(file)
     if arguments.robots is not None:
         swarm = resized(swarm, arguments.robots)
-    programs = {}
-    if arguments.tasks:
-        swarm = with_tasks_at_objects(swarm)
-        names = [robot.name for robot in swarm.robots]
-        programs['tasks'] = ('swarm_consensus.demo.object_tour', *names)
     asked = {
         'seed': arguments.seed,
         'objects': arguments.objects,
         'real_time_factor': arguments.factor,
     }
-    declared = {parameter.name: parameter for parameter in SIMULATION_PARAMETERS}
     changes = {
-        name: check_value(declared[name], value)
-        for name, value in asked.items()
-        if value is not None
+        parameter.name: check_value(parameter, asked[parameter.name])
+        for parameter in SIMULATION_PARAMETERS
+        if asked.get(parameter.name) is not None
     }
-    specs = simulated(swarm, changes)
-    values = {parameter.name: parameter.default for parameter in SIMULATION_PARAMETERS}
-    values |= specs[0].parameters
+    return replace(swarm, simulation={**swarm.simulation, **changes})
+
+
+def _ros(arguments: argparse.Namespace) -> int:
+    from swarm_consensus.cli.up import run_nodes
+    from swarm_consensus.composition.simulated import simulated, with_tasks_at_objects
+    from swarm_consensus.demo.gazebo_search.plan import tour_command
+    from swarm_consensus.sim.settings import arena_from, with_defaults
+    from swarm_consensus.simulation.embedded.physics import missing
+
+    if arguments.file is None:
+        raise ValueError('--ros starts the robots of a swarm.yaml: name it')
+    reason = 'goes without --ros: there, walls and distance part the robots'
+    _refuse(arguments, 'loss seconds split', reason)
+    swarm = _swarm(arguments, arguments.file)
+    specs = simulated(with_tasks_at_objects(swarm) if arguments.tasks else swarm)
+    values = with_defaults(specs[0].parameters)
     # The node would say what is wrong, too, but the robots would have begun by then.
     arena_from(values)
     problem = missing(render=values['camera_rate'] != 0.0)
     if problem:
         raise ValueError(problem)
-    return run_nodes(swarm, specs, programs=programs)
+    return run_nodes(swarm, specs, programs=[tour_command(swarm)] if arguments.tasks else [])
+
+
+def _gazebo(arguments: argparse.Namespace) -> int:
+    from swarm_consensus.cli.up import run_nodes
+    from swarm_consensus.demo.gazebo_search import plan as search
+    from swarm_consensus.sim.gazebo import installation
+    from swarm_consensus.sim.gazebo.plan import Options, prepare
+
+    _refuse(arguments, 'ros loss split moving', 'cannot be combined with --gazebo')
+    if arguments.file is None:
+        _refuse(arguments, 'world model bridge', 'needs a swarm.yaml, such as config/search.yaml')
+    else:
+        _refuse(arguments, 'seconds animation', 'is for the search: --gazebo without a file')
+    swarm = _swarm(arguments, arguments.file or search.search_file())
+    options = Options(arguments.world, arguments.model, arguments.bridge, arguments.gui)
+    with tempfile.TemporaryDirectory(prefix='swarm_gazebo_') as directory:
+        common = swarm, installation.find(), options, Path(directory)
+        if arguments.file is None:
+            limit_s = arguments.seconds or search.LIMIT_S
+            plan = search.prepare_search(*common, limit_s, arguments.animation)
+        else:
+            plan = search.prepare_tour(*common) if arguments.tasks else prepare(*common)
+        print('\n'.join(plan.notes), flush=True)
+        return run_nodes(swarm, plan.nodes, programs=plan.programs)
 
 
 def _search(arguments: argparse.Namespace) -> int:

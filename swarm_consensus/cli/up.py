@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from dataclasses import replace
 import math
 import os
 from pathlib import Path
@@ -11,7 +12,6 @@ import signal
 import sys
 import tempfile
 import threading
-from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._console import Console, wants_color
@@ -20,7 +20,7 @@ from swarm_consensus.composition import middleware
 from swarm_consensus.composition.child_process import Command
 from swarm_consensus.composition.compose import compose, compose_view, members_command
 from swarm_consensus.composition.node_commands import node_commands
-from swarm_consensus.composition.node_names import CONSENSUS_NODE, INFERENCE_NODE, SIM_NODE
+from swarm_consensus.composition.node_names import CONSENSUS_NODE, INFERENCE_NODE
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.renaming import resolved
@@ -121,7 +121,7 @@ def run_nodes(
     respawn: bool = True,
     ready_timeout: float = READY_TIMEOUT_S,
     stop_timeout: float = STOP_TIMEOUT_S,
-    programs: Mapping[str, Sequence[str]] = MappingProxyType({}),
+    programs: Sequence[Command] = (),
 ) -> int:
     """
     Run nodes until a signal comes or nothing is left; return the exit code.
@@ -131,7 +131,7 @@ def run_nodes(
     :param ready_timeout: s to wait for all robots to follow a leader, with their models loaded,
         before saying who does not; 0: do not wait.
     :param stop_timeout: s that a node may take to end before it is killed.
-    :param programs: that run beside the nodes: module and arguments, by what people call them.
+    :param programs: further processes, which get the middleware settings of the nodes.
     """
     running = already_running(swarm, specs)
     if running:
@@ -145,8 +145,8 @@ def run_nodes(
             environment=_log_variables(wants_color(sys.stdout)),
         )
         commands += [
-            Command(label, '', (sys.executable, '-m', *words), commands[0].environment)
-            for label, words in programs.items()
+            replace(each, environment={**commands[0].environment, **each.environment})
+            for each in programs
         ]
         # The nodes' environment is ours too: readiness is heard with the same middleware.
         os.environ.update(commands[0].environment)
@@ -187,6 +187,7 @@ class _Run:
     ) -> None:
         self._swarm = swarm
         self._specs = specs
+        self._essential = [command.label for command in commands if command.essential]
         self._console = Console(command.label for command in commands)
         self._ready_timeout = ready_timeout
         self._signals = 0
@@ -231,6 +232,10 @@ class _Run:
         self._wake.set()
 
     def _over(self) -> bool:
+        states = self._supervisor.states()
+        return self._all_ended() or any(states[label].phase in _OVER for label in self._essential)
+
+    def _all_ended(self) -> bool:
         return all(state.phase in _OVER for state in self._supervisor.states().values())
 
     def _say_ready(self) -> None:
@@ -309,13 +314,13 @@ class _Run:
         if standing.loading and standing.leader:
             return f'not all ready: no model loaded yet at {", ".join(standing.loading)}'
         where = 'the others run elsewhere?'
-        if any(spec.executable == SIM_NODE for spec in self._specs):
+        if any(spec.parameters.get('radio') for spec in self._specs):
             where = 'some are out of reach of the others?'
         return f'no leader yet: {heard}, {where}'
 
     def _end(self) -> None:
         """End all; a second signal ends them the hard way."""
-        if self._over():
+        if self._all_ended():
             self._console.say('nothing is left to run')
             return
         self._console.say('ending all')

@@ -41,6 +41,8 @@ class Command:
     :param signals_wait: it begins with SIGINT and SIGTERM blocked, and lets them through itself as
         soon as it heeds them; one that comes while it still imports is not lost, and does not
         break it off in the middle.
+    :param respawn: whether it may be restarted after a crash.
+    :param essential: the whole run ends if it ends and is not restarted.
     """
 
     label: str
@@ -48,6 +50,8 @@ class Command:
     arguments: tuple[str, ...]
     environment: Mapping[str, str] = field(default_factory=dict)
     signals_wait: bool = False
+    respawn: bool = True
+    essential: bool = False
 
 
 def _heed_interrupts() -> None:
@@ -87,7 +91,9 @@ def _started(
     command: Command, server: ForkServer | None
 ) -> subprocess.Popen[bytes] | ForkedProcess:
     environment = {**os.environ, 'PYTHONUNBUFFERED': '1', **command.environment}
-    if server is not None and can_be_forked(command.arguments):
+    # A forked process has its libraries loaded already.
+    preloads = 'LD_PRELOAD' in command.environment
+    if server is not None and can_be_forked(command.arguments) and not preloads:
         try:
             return server.start(command.arguments, environment, signals_wait=command.signals_wait)
         except OSError:

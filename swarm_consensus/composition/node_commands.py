@@ -39,6 +39,7 @@ def node_commands(
                 arguments=(sys.executable, '-m', module, *prepared.ros_arguments(log_level)),
                 environment={**(environment or {}), **prepared.environment},
                 signals_wait=True,
+                essential=spec.essential,
             )
         )
     return commands

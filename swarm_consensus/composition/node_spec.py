@@ -23,6 +23,7 @@ class NodeSpec:
     :param environment: variables beyond those of whoever starts it.
     :param files: variables that must name a file, and the text of that file.
     :param room: where the program is.
+    :param essential: the whole run ends if this node ends and is not restarted.
     """
 
     robot: str
@@ -35,6 +36,7 @@ class NodeSpec:
     environment: Mapping[str, str] = field(default_factory=dict)
     files: Mapping[str, str] = field(default_factory=dict)
     room: str = 'nodes'
+    essential: bool = False
 
     @property
     def full_name(self) -> str:

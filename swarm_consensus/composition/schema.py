@@ -103,7 +103,7 @@ GATE = Section(
 TOPIC = Section('topics.<key>', 'Other names and QoS of topics.', TOPIC_PARAMETERS)
 SIMULATION = Section(
     'simulation',
-    'The world of `swarm sim FILE --ros` and sim.launch.py; parameters of sim_node.',
+    'The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).',
     SIMULATION_PARAMETERS,
     {'robots': 'robots', 'namespaces': 'robots'},
 )

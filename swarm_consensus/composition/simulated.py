@@ -29,11 +29,14 @@ DETECTOR: Mapping[str, Value] = {
 CAMERA: Mapping[str, Value] = {'image_width': 320, 'image_height': 240, 'camera_rate': 4.0}
 
 
-def simulated(swarm: Swarm, changes: Mapping[str, Value] | None = None) -> list[NodeSpec]:
+def simulated(
+    swarm: Swarm, changes: Mapping[str, Value] | None = None, *, twist: bool = True
+) -> list[NodeSpec]:
     """
     Return the nodes, that of the world first.
 
     :param changes: parameters of sim_node beyond what the file says of it.
+    :param twist: whether the simulated wheels are known to take `Twist`.
     """
     everybody = (*swarm.robots, *swarm.guests)
     namespaces = [robot.namespace for robot in everybody]
@@ -66,7 +69,7 @@ def simulated(swarm: Swarm, changes: Mapping[str, Value] | None = None) -> list[
         files=middleware.files(swarm.network),
         room=SIM_ROOM,
     )
-    return [world, *(_in_world(spec) for spec in compose(swarm, use_sim_time=True))]
+    return [world, *(_in_world(spec, twist) for spec in compose(swarm, use_sim_time=True))]
 
 
 def with_tasks_at_objects(swarm: Swarm) -> Swarm:
@@ -95,8 +98,8 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
     )
 
 
-def _in_world(spec: NodeSpec) -> NodeSpec:
-    if spec.executable == VELOCITY_GATE:
+def _in_world(spec: NodeSpec, twist: bool) -> NodeSpec:
+    if spec.executable == VELOCITY_GATE and twist:
         # The wheels of this world take nothing else, whatever those of the real robots take.
         return replace(spec, parameters={**spec.parameters, 'message': 'twist'})
     if spec.executable != CONSENSUS_NODE:

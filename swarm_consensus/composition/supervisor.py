@@ -401,7 +401,7 @@ class Supervisor:
             slot.phase = Phase.FAILED
             reason = _reason(slot.last_lines)
             self._say(EventKind.FAILED, slot, f'not restarted, it must be set right: {reason}')
-        elif self._respawn is None:
+        elif self._respawn is None or not slot.command.respawn:
             slot.phase = Phase.ENDED
             self._say(EventKind.DIED, slot, f'died ({words}); not restarted')
         else:

@@ -8,8 +8,11 @@ On the public client alone: places to look at are tasks, and so is each object o
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 from collections.abc import Sequence
+import math
+from pathlib import Path
 import signal
 import sys
 import time
@@ -22,6 +25,7 @@ from swarm_consensus.client import (
     TaskStatus,
 )
 from swarm_consensus.sim.pilot import Map
+from swarm_consensus.sim.settings import read_arena
 from swarm_consensus.simulation.embedded.arena import Arena, rooms
 
 SEARCH, VISIT = 'search/', 'visit/'
@@ -32,48 +36,59 @@ VISIT_S = 2.0
 LOOK_S, DISCOVERY_S = 1.0, 60.0
 
 
-async def tour(swarm: AsyncioSwarmClient, run: str) -> None:
+class Tour:
     """
-    Say what robots find and do, until everything is looked at and visited.
+    The tasks of one search: a task at each viewpoint, and one at each object of the map.
 
-    :param run: begins the names of the tasks, as those of earlier runs may be in the log.
+    :param run: prefix of the task names, as those of earlier runs may be in the log.
+    :ivar places: the viewpoints that the robots can reach.
+    :ivar tasks: as of the last step, by name without the prefix.
+    :ivar objects: the likely objects, as of the last step.
     """
-    places = Map(Arena(rooms(), (), {})).viewpoints(APART_M)
-    told: dict[str, TaskStatus] = {}
-    before: set[str] = set()
-    while True:
-        await asyncio.sleep(LOOK_S)
+
+    def __init__(self, arena: Arena, run: str) -> None:
+        ways = Map(arena)
+        starts = [start[:2] for start in arena.starts.values()]
+        self.places = [
+            place
+            for place in ways.viewpoints(APART_M)
+            if not starts or any(math.isfinite(ways.way_m(*place, *start)) for start in starts)
+        ]
+        self.tasks: dict[str, TaskState] = {}
+        self.objects: list[MapObject] = []
+        self._run = run
+
+    async def step(self, swarm: AsyncioSwarmClient) -> bool:
+        """Add missing tasks and print progress; returns whether all tasks have ended."""
+        run = self._run
         found = await swarm.objects()
         listed = await swarm.tasks.list(prefix=run, ended=True)
         if not (found.status.answered and listed.status.answered):
-            continue
+            return False
         tasks = {each.task.removeprefix(run): each for each in listed.tasks}
         objects = [each for each in found.objects if sum(each.probabilities) > EXISTENCE_MIN]
-        # What is gone after a moment was none.
+        # An object that disappears within one step gets no task.
+        before = {each.id for each in self.objects}
         lasting = [each for each in objects if each.id in before]
-        before = {each.id for each in objects}
         new = [
             each
             for each in lasting
             if not any(f'{VISIT}{name}' in tasks for name in (each.id, *each.aliases))
         ]
-        # What was not taken is asked for again in the next round.
+        # A task that is not accepted is retried in the next step.
         for each in new:
             await swarm.tasks.add(f'{run}{VISIT}{each.id}', at=each.id, work=VISIT_S)
-        for number, place in enumerate(places):
+        for number, place in enumerate(self.places):
             if f'{SEARCH}{number}' not in tasks:
-                # Worth less than what is found: robots drive there first.
+                # Worth less than an object, so robots visit objects first.
                 await swarm.tasks.add(f'{run}{SEARCH}{number}', *place, worth=0.5)
         for name, state in tasks.items():
-            if name.startswith(VISIT) and told.get(name) is not state.status:
+            changed = name not in self.tasks or self.tasks[name].status is not state.status
+            if changed and (name.startswith(VISIT) or state.status is TaskStatus.FAILED):
                 tell(name.removeprefix(VISIT), state)
-            told[name] = state.status
+        self.tasks, self.objects = tasks, objects
         ended = sum(each.status.ended for each in tasks.values())
-        if len(lasting) == len(objects) and not new and ended == len(tasks) >= len(places):
-            print(f'all is looked at: {len(objects)} objects', flush=True)
-            for each in objects:
-                print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
-            return
+        return len(lasting) == len(objects) and not new and ended == len(tasks) >= len(self.places)
 
 
 def described(each: MapObject) -> str:
@@ -93,18 +108,27 @@ def tell(name: str, state: TaskState) -> None:
         print(f'nobody visits {name}: {state.reason}', flush=True)
 
 
-async def _run(robots: Sequence[str]) -> None:
+async def _run(robots: Sequence[str], arena: Arena) -> None:
+    tour = Tour(arena, f'{time.strftime("%H%M%S")}/')
     async with SwarmClient.connect(robots, timeout=DISCOVERY_S) as swarm:
-        await tour(swarm, f'{time.strftime("%H%M%S")}/')
+        while not await tour.step(swarm):
+            await asyncio.sleep(LOOK_S)
+    print(f'all is looked at: {len(tour.objects)} objects', flush=True)
+    for each in tour.objects:
+        print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the program; returns the exit code."""
-    robots = sys.argv[1:] if arguments is None else list(arguments)
+    parser = argparse.ArgumentParser(description='Search for objects, and visit each.')
+    parser.add_argument('robots', nargs='*')
+    parser.add_argument('--arena', type=Path, help='floor plan (default: the four rooms)')
+    options = parser.parse_args(arguments)
+    arena = read_arena(options.arena) if options.arena else Arena(rooms(), (), {})
     # Whoever ends the simulation ends this, too.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        asyncio.run(_run(robots))
+        asyncio.run(_run(options.robots, arena))
     except KeyboardInterrupt:
         pass
     return 0

@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
 from swarm_consensus.msg import RadioLinks, RadioReach
+from swarm_consensus.simulation.embedded.arena import Pose
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_AHEAD_M,
     CAMERA_DOWN,
@@ -69,22 +70,23 @@ def transform(robot: str, at: Time, wheels: WheelOdometry) -> TransformStamped:
 
 
 def localization(
-    robot: str, at: Time, map_frame: str, pose: tuple[float, float, float], wheels: WheelOdometry
+    robot: str, at: Time, map_frame: str, pose: Pose, wheels: Pose
 ) -> TransformStamped:
     """
     Return where the odometry of a robot began, as a localization without error finds it.
 
     :param map_frame: frame of the world.
     :param pose: of the robot in it: x and y in m, yaw in rad.
+    :param wheels: the same according to its odometry.
     """
-    x_m, y_m, yaw = pose
-    turned = math.remainder(yaw - wheels.yaw, math.tau)
+    (x_m, y_m, yaw), (wheels_x_m, wheels_y_m, wheels_yaw) = pose, wheels
+    turned = math.remainder(yaw - wheels_yaw, math.tau)
     cos, sin = math.cos(turned), math.sin(turned)
     message = TransformStamped(child_frame_id=frame(robot, ODOM))
     message.header.stamp = at
     message.header.frame_id = map_frame
-    message.transform.translation.x = x_m - cos * wheels.x_m + sin * wheels.y_m
-    message.transform.translation.y = y_m - sin * wheels.x_m - cos * wheels.y_m
+    message.transform.translation.x = x_m - cos * wheels_x_m + sin * wheels_y_m
+    message.transform.translation.y = y_m - sin * wheels_x_m - cos * wheels_y_m
     message.transform.rotation = _turned(turned)
     return message
 

@@ -9,22 +9,36 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 import math
-from typing import Any
+from typing import Any, Protocol
 
 from geometry_msgs.msg import Twist
 from nav2_msgs.action import NavigateToPose
+import numpy as np
+from numpy.typing import NDArray
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
 from swarm_consensus.sim.pilot import Map
 from swarm_consensus.sim.trip import Trip
 from swarm_consensus.sim.world import Timer
-from swarm_consensus.simulation.embedded.arena import Arena
-from swarm_consensus.simulation.embedded.physics import Physics
+from swarm_consensus.simulation.embedded.arena import Arena, Pose
 
 DRIVE_HZ, FEEDBACK_HZ = 10.0, 1.0
 # NavigateToPose.Result.UNKNOWN, which Jazzy does not name.
 UNKNOWN = 9000
+
+
+class Bodies(Protocol):
+    """What the navigator needs from a simulator."""
+
+    def is_current(self, robot: str, now_s: float) -> bool:
+        """Return whether the robot's pose and scan are up to date."""
+
+    def pose(self, robot: str) -> Pose:
+        """Return the true pose."""
+
+    def scan(self, robot: str) -> NDArray[np.float64]:
+        """Return the lidar's ranges, in the form of `Physics.scan`."""
 
 
 class _Goal:
@@ -70,6 +84,17 @@ class Navigation:
         self._goals.clear()
         while self._servers:
             self._servers.pop().destroy()
+
+    def replan(self) -> None:
+        """Restart all trips, after time and poses have jumped."""
+        for goal in self._goals.values():
+            goal.trip = None
+
+    def brake(self, robot: str) -> bool:
+        """Publish a zero velocity; returns whether it had a subscriber."""
+        subscribed = bool(self._wheels[robot].get_subscription_count())
+        self._wheels[robot].publish(Twist())
+        return subscribed
 
     # -- in the executor --------------------------------------------------------------------------
 
@@ -118,13 +143,13 @@ class Navigation:
 
     # -- in the thread of the world ---------------------------------------------------------------
 
-    def step(self, physics: Physics, now_s: float) -> None:
+    def step(self, bodies: Bodies, now_s: float) -> None:
         """Drive the robots on."""
         if not self._driving.due(now_s):
             return
         telling = self._telling.due(now_s)
         for robot, goal in tuple(self._goals.items()):
-            speed, turn, problem = self._drive(physics, robot, goal, now_s)
+            speed, turn, problem = self._drive(bodies, robot, goal, now_s)
             command = Twist()
             command.linear.x, command.angular.z = speed, turn
             self._wheels[robot].publish(command)
@@ -136,15 +161,17 @@ class Navigation:
                 feedback = NavigateToPose.Feedback(distance_remaining=float(goal.trip.left_m))
                 feedback.current_pose.header.frame_id = self._frame
                 at = feedback.current_pose.pose.position
-                at.x, at.y, _ = physics.pose(robot)
+                at.x, at.y, _ = bodies.pose(robot)
                 goal.handle.publish_feedback(feedback)
 
     def _drive(
-        self, physics: Physics, robot: str, goal: _Goal, now_s: float
+        self, bodies: Bodies, robot: str, goal: _Goal, now_s: float
     ) -> tuple[float, float, str | None]:
         """Return speed, turn, and how it has ended, if it has."""
         if goal.cancelled:
             return 0.0, 0.0, 'cancelled'
+        if not bodies.is_current(robot, now_s):
+            return 0.0, 0.0, None
         if goal.trip is None:
             pose = goal.handle.request.pose
             frame = pose.header.frame_id.lstrip('/')
@@ -155,7 +182,7 @@ class Navigation:
             goal.trip = Trip(self._ways, (pose.pose.position.x, pose.pose.position.y, yaw), now_s)
         trip = goal.trip
         if trip.outcome is None:
-            return *trip.drive(physics.pose(robot), physics.scan(robot), now_s), trip.outcome
+            return *trip.drive(bodies.pose(robot), bodies.scan(robot), now_s), trip.outcome
         return 0.0, 0.0, trip.outcome
 
     def _ended(self, robot: str, goal: _Goal, problem: str) -> None:

@@ -13,10 +13,11 @@ import math
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy.ndimage import distance_transform_edt
 from scipy.sparse import coo_matrix, csr_matrix
 from scipy.sparse.csgraph import dijkstra
 
-from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M, Arena
+from swarm_consensus.simulation.embedded.arena import Arena, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 
 CELL_M, CLEAR_M = 0.2, 0.32
@@ -37,7 +38,6 @@ _ANGLES = np.arange(RAYS) * (math.tau / RAYS)
 # Directions to try, from straight on to the sides and back.
 _TURNS = sorted((n * math.pi / 18 for n in range(-15, 16)), key=abs)
 
-Pose = tuple[float, float, float]
 # How far each cell is from the goal, and which one is next.
 Plan = tuple[NDArray[np.float64], NDArray[np.int32]]
 
@@ -47,10 +47,13 @@ class Map:
 
     def __init__(self, arena: Arena) -> None:
         self._arena = arena
-        self.columns, self.rows = round(WIDTH_M / CELL_M), round(HEIGHT_M / CELL_M)
+        self.area = area = arena.area
+        self._origin = np.asarray([area.left_m, area.bottom_m])
+        self._size = np.asarray([area.right_m, area.top_m]) - self._origin
+        self.columns, self.rows = (round(side / CELL_M) for side in self._size)
         x, y = np.meshgrid(np.arange(self.columns), np.arange(self.rows))
         centres = (np.stack([x.reshape(-1), y.reshape(-1)], axis=1) + 0.5) * CELL_M
-        self._centres: NDArray[np.float64] = centres.astype(np.float64)
+        self._centres: NDArray[np.float64] = centres + self._origin
         self.free: NDArray[np.bool_] = np.asarray(arena.wall_distance(self._centres) > CLEAR_M)
         self._graph = self._linked()
         self._ways: dict[int, Plan] = {}
@@ -118,8 +121,10 @@ class Map:
 
     def near(self, taken: NDArray[np.bool_], reach_m: float) -> NDArray[np.bool_]:
         """Return which cells have one of some others so near."""
-        apart = self._centres[:, None] - self._centres[taken]
-        return np.asarray((np.hypot(apart[..., 0], apart[..., 1]) < reach_m).any(axis=1))
+        if not taken.any():
+            return taken
+        apart_m = distance_transform_edt(~taken.reshape(self.rows, self.columns), CELL_M)
+        return np.asarray(apart_m.reshape(-1) < reach_m)
 
     def seen(
         self, pose: Pose, scan: NDArray[np.float64]
@@ -136,9 +141,8 @@ class Map:
         angles = yaw + _ANGLES[hit]
         points = np.stack((np.cos(angles), np.sin(angles)), axis=1) * scan[hit, None] + (x_m, y_m)
         points = points[self._arena.wall_distance(points) > WALL_M]
-        columns, rows = np.clip(
-            (points / CELL_M).astype(np.int64), 0, (self.columns - 1, self.rows - 1)
-        ).T
+        cells = ((points - self._origin) / CELL_M).astype(np.int64)
+        columns, rows = np.clip(cells, 0, (self.columns - 1, self.rows - 1)).T
         ways = self._centres - (x_m, y_m)
         turned = np.arctan2(ways[:, 1], ways[:, 0]) - yaw
         rays = np.rint(turned / (math.tau / RAYS)).astype(np.int64) % RAYS
@@ -158,18 +162,18 @@ class Map:
     def meeting_place(self, number: int, count: int) -> tuple[float, float]:
         """Return a place of one of so many robots around the middle, where rooms meet."""
         angle = math.tau * number / count
-        x_m = WIDTH_M / 2 + MEETING_M * math.cos(angle)
-        y_m = HEIGHT_M / 2 + MEETING_M * math.sin(angle)
+        x_m, y_m = self._origin + self._size / 2
+        x_m, y_m = x_m + MEETING_M * math.cos(angle), y_m + MEETING_M * math.sin(angle)
         centre = self._centres[self.cell(x_m, y_m)]
         return float(centre[0]), float(centre[1])
 
     def viewpoints(self, apart_m: float) -> list[tuple[float, float]]:
         """Return free places from which all of the area is seen, about so far from each other."""
         places = []
-        columns, rows = math.ceil(WIDTH_M / apart_m), math.ceil(HEIGHT_M / apart_m)
+        columns, rows = (math.ceil(side / apart_m) for side in self._size)
         for row in range(rows):
             for column in range(columns):
-                x_m, y_m = (column + 0.5) * WIDTH_M / columns, (row + 0.5) * HEIGHT_M / rows
+                x_m, y_m = self._origin + self._size * (column + 0.5, row + 0.5) / (columns, rows)
                 centre = self._centres[self.cell(x_m, y_m)]
                 places.append((float(centre[0]), float(centre[1])))
         return places

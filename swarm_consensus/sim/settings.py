@@ -3,15 +3,49 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import cast
+
+import msgspec
 
 from swarm_consensus.composition.name_rules import NameKind, name_problem
 from swarm_consensus.composition.parameter import Value
-from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, draw, rooms
+from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 
 # Of the range of the radio, for places that are drawn: the first metres part nobody.
 CLOSE_BY = 0.75
+ARENA_FILE = 'arena.json'
+
+
+def with_defaults(given: Mapping[str, Value]) -> dict[str, Value]:
+    """Return the values of all parameters of the simulation."""
+    return {**{each.name: each.default for each in SIMULATION_PARAMETERS}, **given}
+
+
+def write_arena(arena: Arena, path: Path) -> None:
+    """Save an arena for the other processes of a simulation."""
+    path.write_bytes(msgspec.json.encode(arena))
+
+
+def read_arena(path: Path) -> Arena:
+    """Load the file of `write_arena`."""
+    return msgspec.json.decode(path.read_bytes(), type=Arena)
+
+
+def starts_from(values: Mapping[str, Value]) -> list[Pose]:
+    """
+    Return the start poses that the parameters give; empty if they give none.
+
+    :raises ValueError: their number does not match the robots.
+    """
+    robots, starts = cast('list[str]', values['robots']), cast('list[float]', values['starts'])
+    if len(starts) not in (0, 3 * len(robots)):
+        raise ValueError(
+            f'starts has {len(starts)} numbers; give x, y and yaw of each of {len(robots)} robots'
+        )
+    return [(starts[n], starts[n + 1], starts[n + 2]) for n in range(0, len(starts), 3)]
 
 
 def arena_from(values: Mapping[str, Value]) -> Arena:
@@ -27,11 +61,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             raise ValueError(problem)
     if len(set(robots)) != len(robots):
         raise ValueError('robots: each name may be there once')
-    starts = cast('list[float]', values['starts'])
-    if len(starts) not in (0, 3 * len(robots)):
-        raise ValueError(
-            f'starts has {len(starts)} numbers; give x, y and yaw of each of {len(robots)} robots'
-        )
+    starts = starts_from(values)
     range_m, wall_m = cast(float, values['radio_range']), cast(float, values['radio_wall'])
     radio = ShadowedRadio(Arena(rooms(), (), {}), range_m, wall_m)
 
@@ -43,7 +73,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             cast(int, values['seed']),
             tuple(robots),
             cast(int, values['objects']),
-            [(starts[n], starts[n + 1], starts[n + 2]) for n in range(0, len(starts), 3)],
+            starts,
             # With a radio that reaches no further than robots stand apart there is no such place.
             in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )

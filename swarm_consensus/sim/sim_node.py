@@ -10,7 +10,7 @@ still.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 import functools
 import math
 import sys
@@ -18,52 +18,23 @@ import time
 import traceback
 from typing import Any, cast
 
-from builtin_interfaces.msg import Time
-from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from geometry_msgs.msg import Twist
 from nav_msgs.msg import Odometry
-from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
-from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
-from swarm_consensus.msg import RadioLinks
 from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import ManagedNode, StartError
+from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.nodes.simulated_radio import LINKS_QOS
 from swarm_consensus.protocols.values import value
 from swarm_consensus.sim import messages
-from swarm_consensus.sim.navigation import Navigation
-from swarm_consensus.sim.pace import Pace
 from swarm_consensus.sim.settings import arena_from, namespaces_from
 from swarm_consensus.sim.world import Timer, WorldThread
+from swarm_consensus.sim.world_node import DEPTH, REPORT_S, WorldNode
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
-from swarm_consensus.simulation.embedded.radio import ShadowedRadio
-
-# As rclpy and rclcpp subscribe to it.
-CLOCK_QOS = QoSProfile(
-    history=HistoryPolicy.KEEP_LAST,
-    depth=1,
-    reliability=ReliabilityPolicy.BEST_EFFORT,
-    durability=DurabilityPolicy.VOLATILE,
-)
-DEPTH = 10
-TF_DEPTH = 100  # all robots share the topic
-# As tf2 has it: who comes late gets it, too.
-TF_STATIC_QOS = QoSProfile(
-    history=HistoryPolicy.KEEP_LAST,
-    depth=1,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
-)
-RADIO_RATE_HZ = 10.0
-REPORT_S = 1.0  # of the wall clock
-# A world below this share of its pace is said to be slow.
-SLOW = 0.8
 
 
 @value
@@ -78,7 +49,7 @@ class Body:
     camera_infos: tuple[Any, Any]
 
 
-class SimNode(ManagedNode):
+class SimNode(WorldNode):
     """The world of all robots."""
 
     restartable = False
@@ -90,13 +61,8 @@ class SimNode(ManagedNode):
         )
         self._physics: Physics | None = None
         self._world: WorldThread | None = None
-        self._pace = Pace(1.0)
         self._bodies: dict[str, Body] = {}
         self._schedule: dict[str, Timer] = {}
-        self._entities: list[tuple[Callable[[Any], object], object]] = []
-        self._transforms: Any = None
-        self._mounts: Any = None
-        self._navigation: Navigation | None = None
         self._said: set[str] = set()
         self._report_due_s = 0.0
         values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name == 'autostart')
@@ -120,23 +86,11 @@ class SimNode(ManagedNode):
             raise StartError(str(error)) from None
         size = cast(int, values['image_width']), cast(int, values['image_height'])
         self._physics = Physics(arena, size)
-        self._radio = ShadowedRadio(
-            arena, cast(float, values['radio_range']), cast(float, values['radio_wall'])
-        )
-        self._links_told: frozenset[tuple[str, str]] | None = None
-        self._pace = Pace(cast(float, values['real_time_factor']))
+        self._create_services(values, arena, namespaces)
         self._schedule = {
             name: Timer(cast(float, values[f'{name}_rate'])) for name in ('odom', 'scan', 'camera')
         }
-        self._schedule['radio'] = Timer(RADIO_RATE_HZ)
-        self._map_frame = cast(str, values['map_frame'])
         self._create_entities(namespaces)
-        if topic := cast(str, values['navigator']):
-            wheels = {
-                robot: self._publisher(Twist, f'{namespace}/{topic}', DEPTH)
-                for robot, namespace in namespaces.items()
-            }
-            self._navigation = Navigation(self, arena, self._map_frame, namespaces, wheels)
         self._world = WorldThread(
             self._physics,
             self._pace,
@@ -147,11 +101,6 @@ class SimNode(ManagedNode):
 
     def _create_entities(self, namespaces: Mapping[str, str]) -> None:
         assert self._physics is not None
-        self._clock_publisher = self._publisher(Clock, '/clock', CLOCK_QOS)
-        self._links = self._publisher(RadioLinks, '/radio_links', LINKS_QOS)
-        self._diagnostics = self._publisher(DiagnosticArray, '/diagnostics', DEPTH)
-        self._transforms = self._publisher(TFMessage, '/tf', TF_DEPTH)
-        self._mounts = self._publisher(TFMessage, '/tf_static', TF_STATIC_QOS)
         for robot, namespace in namespaces.items():
             self._bodies[robot] = Body(
                 WheelOdometry(*self._physics.wheels(robot)),
@@ -164,18 +113,8 @@ class SimNode(ManagedNode):
                     self._publisher(CameraInfo, f'{namespace}/camera/depth/camera_info', DEPTH),
                 ),
             )
-            subscription = self.create_subscription(
-                Twist,
-                f'{namespace}/cmd_vel',
-                functools.partial(self._on_command, robot),
-                DEPTH,
-            )
-            self._entities.append((self.destroy_subscription, subscription))
-
-    def _publisher(self, kind: type, topic: str, qos: QoSProfile | int) -> Any:
-        publisher = self.create_lifecycle_publisher(kind, topic, qos)
-        self._entities.append((self.destroy_publisher, publisher))
-        return publisher
+            on_command = functools.partial(self._on_command, robot)
+            self._subscribe(Twist, f'{namespace}/cmd_vel', on_command, DEPTH)
 
     def activate(self) -> None:
         """Let time go on."""
@@ -198,12 +137,7 @@ class SimNode(ManagedNode):
         self._world = None
         self._physics = None
         self._bodies.clear()
-        if self._navigation is not None:
-            self._navigation.destroy()
-            self._navigation = None
-        while self._entities:
-            destroy, entity = self._entities.pop()
-            destroy(entity)
+        super().release()
 
     def _tuned(self, changed: Mapping[str, Value]) -> None:
         if 'real_time_factor' in changed:
@@ -230,11 +164,7 @@ class SimNode(ManagedNode):
         assert self._physics is not None
         physics, now_s = self._physics, self._physics.time_s
         at = messages.stamp(now_s)
-        self._clock_publisher.publish(Clock(clock=at))
-        if self._links_told is None or self._schedule['radio'].due(now_s):
-            self._tell_links(physics, at)
-        if self._navigation is not None:
-            self._navigation.step(physics, now_s)
+        self._advance(physics, lambda robot: physics.pose(robot)[:2], now_s)
         if self._schedule['odom'].due(now_s):
             self._tell_odometry(physics, now_s)
         if self._schedule['scan'].due(now_s):
@@ -257,13 +187,6 @@ class SimNode(ManagedNode):
             self._report_due_s = time.monotonic() + REPORT_S
             self._report(now_s)
 
-    def _tell_links(self, physics: Physics, at: Time) -> None:
-        """Say who hears whom, where that is another matter than before."""
-        self._radio.move({robot: physics.pose(robot)[:2] for robot in self._bodies})
-        if self._radio.links != self._links_told:
-            self._links_told = self._radio.links
-            self._links.publish(messages.radio_links(at, list(self._bodies), self._radio.links))
-
     def _tell_odometry(self, physics: Physics, now_s: float) -> None:
         at = messages.stamp(now_s)
         transforms = []
@@ -272,30 +195,9 @@ class SimNode(ManagedNode):
             body.odom.publish(messages.odometry(robot, at, body.wheels))
             transforms.append(messages.transform(robot, at, body.wheels))
             if self._map_frame:
-                pose = physics.pose(robot)
-                transforms.append(
-                    messages.localization(robot, at, self._map_frame, pose, body.wheels)
-                )
+                poses = physics.pose(robot), body.wheels.pose
+                transforms.append(messages.localization(robot, at, self._map_frame, *poses))
         self._transforms.publish(TFMessage(transforms=transforms))
-
-    def _report(self, now_s: float) -> None:
-        wanted, reached = self._pace.factor, self._pace.reached(now_s)
-        slow = reached < SLOW * wanted
-        text = f'{reached:.2f} times real time'
-        status = DiagnosticStatus(
-            level=DiagnosticStatus.WARN if slow else DiagnosticStatus.OK,
-            name=f'{self.get_fully_qualified_name()}: simulation',
-            message=f'{text}, {wanted:g} are asked for' if slow else text,
-            values=[
-                KeyValue(key='robots', value=str(len(self._bodies))),
-                KeyValue(key='time of the world (s)', value=f'{now_s:.3f}'),
-                KeyValue(key='real time factor', value=f'{reached:.3f}'),
-                KeyValue(key='real time factor asked for', value=f'{wanted:g}'),
-            ],
-        )
-        message = DiagnosticArray(status=[status])
-        message.header.stamp = messages.stamp(now_s)
-        self._diagnostics.publish(message)
 
     def _failed(self, error: Exception) -> None:
         self.get_logger().fatal(''.join(traceback.format_exception(error)))

@@ -7,8 +7,8 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.sim.pilot import Map, Pilot, Pose
-from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
+from swarm_consensus.sim.pilot import Map, Pilot
+from swarm_consensus.simulation.embedded.arena import Pose
 
 # As by default in Nav2: 0.25 m, and beside what stands on the place.
 REACHED_M, REACHED_RAD = 0.2, 0.2
@@ -38,7 +38,7 @@ class Trip:
         self._nearer_s = now_s
         self._there = False
         x_m, y_m, _ = place
-        if not (0.0 < x_m < WIDTH_M and 0.0 < y_m < HEIGHT_M):
+        if not ways.area.contains(x_m, y_m):
             self.outcome = f'the place {x_m:.2f}, {y_m:.2f} is outside the map'
 
     def drive(self, pose: Pose, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:

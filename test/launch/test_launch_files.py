@@ -128,6 +128,11 @@ def test_arguments_are_declared_and_described(repository: Path, name: str) -> No
         assert arguments['robot'].default_value is None  # required
 
 
+def test_gazebo_keeps_its_arguments_and_takes_those_of_the_swarm(repository: Path) -> None:
+    names = 'swarm_file world model bridge map_frame headless robots log_level respawn view'
+    assert set(names.split()) <= set(declared(repository / 'launch' / 'gazebo.launch.py'))
+
+
 def test_nodes_start_named_and_namespaced_and_end_cleanly(
     repository: Path, swarm_file: Path
 ) -> None:

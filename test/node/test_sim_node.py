@@ -18,10 +18,9 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.sim_world import start_world
 from tf2_msgs.msg import TFMessage
-import yaml
 
-from swarm_consensus.composition.gazebo import bridge
 from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
+from swarm_consensus.sim.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
 
@@ -77,9 +76,9 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
         assert stamps == sorted(stamps) and stamps[0] > 0.0
         # What the bridge would have, and nothing else of the kind.
         template = (repository / 'launch' / 'gazebo_bridge.yaml').read_text()
-        entries = yaml.safe_load(bridge(template, ['/a', '/team/b'], {}))
+        entries = expand(template, ['/a', '/team/b'], {})
         wanted = {
-            (entry['ros_topic_name'], entry['ros_type_name'])
+            (entry['ros_topic_name'].replace(RAW_CLOCK, '/clock'), entry['ros_type_name'])
             for entry in entries
             if entry['direction'] == 'GZ_TO_ROS'
         }
@@ -88,7 +87,7 @@ def test_it_has_the_topics_of_the_bridge_and_robots_that_drive_and_see(
             (topic, kinds[0])
             for topic, kinds in node.get_publisher_names_and_types_by_node('sim_node', '/')
         }
-        # Beside Gazebo that is of robot_state_publisher.
+        # In Gazebo, gazebo_node publishes this.
         found.discard(('/tf_static', 'tf2_msgs/msg/TFMessage'))
         own = {'diagnostic_msgs', 'lifecycle_msgs', 'rcl_interfaces', 'swarm_consensus'}
         assert wanted == {each for each in found if each[1].split('/')[0] not in own}

@@ -30,6 +30,7 @@ EXECUTABLES = (
     'agent_node',
     'nav_worker',
     'sim_node',
+    'gazebo_node',
     'swarm',
     'velocity_gate',
     'view_node',

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import astuple
 from pathlib import Path
 import statistics
@@ -10,7 +11,7 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
-from swarm_consensus.demo.search.mission import SPLIT_FROM_S, SPLIT_TO_S, Found, Outcome
+from swarm_consensus.demo.search.mission import SPLIT_FROM_S, SPLIT_TO_S, Found, Outcome, Score
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
@@ -33,14 +34,19 @@ def table(outcome: Outcome) -> Table:
     """Return how many objects who got right."""
     objects, moving = outcome.options.objects, outcome.options.moving
     what = f'{objects} objects' + (f', of which {moving} move' if moving else '')
-    found = Table(title=f'{what}, {conditions(outcome)}', title_justify='left')
+    title = f'{what}, {conditions(outcome)}'
+    return score_table(title, outcome.swarm, outcome.central, outcome.alone.values())
+
+
+def score_table(title: str, swarm: Score, central: Score, alone: Collection[Score]) -> Table:
+    """Return the comparison of the swarm with a central computer and with single robots."""
+    found = Table(title=title, title_justify='left')
     for column in ('', 'found', 'right'):
         found.add_column(column, justify='left' if not column else 'right')
-    alone = outcome.alone.values()
     best = max(alone, key=lambda each: each.right)
     for name, each in (
-        ('swarm, committed', outcome.swarm),
-        ('a centre with all that was seen', outcome.central),
+        ('swarm, committed', swarm),
+        ('a centre with all that was seen', central),
         ('the best single robot', best),
     ):
         found.add_row(name, str(each.found), str(each.right))

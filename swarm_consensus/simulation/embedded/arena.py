@@ -27,6 +27,7 @@ ROBOT_M = 0.2
 TRIES_MAX = 10_000
 
 Place = tuple[float, float]
+Pose = tuple[float, float, float]
 OBJECTS_MAX, ROBOTS_MAX = 12, 20
 
 
@@ -38,6 +39,13 @@ class Wall:
     bottom_m: float
     right_m: float
     top_m: float
+
+    def contains(self, x_m: float, y_m: float) -> bool:
+        """Return whether a point is inside the rectangle."""
+        return self.left_m < x_m < self.right_m and self.bottom_m < y_m < self.top_m
+
+
+AREA = Wall(0.0, 0.0, WIDTH_M, HEIGHT_M)
 
 
 @value
@@ -65,11 +73,13 @@ class Arena:
     A world before anything moves.
 
     :param starts: x, y in m and yaw in rad of each robot, by its name.
+    :param area: the rectangle in which robots can navigate.
     """
 
     walls: tuple[Wall, ...]
     things: tuple[Thing, ...]
-    starts: dict[str, tuple[float, float, float]]
+    starts: dict[str, Pose]
+    area: Wall = AREA
 
     def wall_distance(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
         """
@@ -130,7 +140,7 @@ def draw(
         raise ValueError(f'of {objects} objects, {moving} cannot move')
     random = Random(f'{seed}/arena')
     empty = Arena(rooms(), (), {})
-    places = _checked(empty, robots, starts)
+    places = checked_starts(empty, robots, starts)
     things = []
     for number in range(objects):
         x_m, y_m = _place(random, empty, places, APART_M, FROM_WALL_M)
@@ -158,9 +168,7 @@ def draw(
     return Arena(empty.walls, tuple(things), drawn)
 
 
-def _checked(
-    arena: Arena, robots: tuple[str, ...], starts: Sequence[tuple[float, float, float]]
-) -> list[Place]:
+def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]) -> list[Place]:
     """Return where robots begin, if they can."""
     if not starts:
         return []
@@ -168,7 +176,7 @@ def _checked(
         raise ValueError(f'there are {len(robots)} robots, and {len(starts)} starts')
     places: list[Place] = []
     for robot, (x_m, y_m, _) in zip(robots, starts, strict=True):
-        if not (0.0 < x_m < WIDTH_M and 0.0 < y_m < HEIGHT_M):
+        if not arena.area.contains(x_m, y_m):
             raise ValueError(
                 f'{robot} begins at {x_m:g}, {y_m:g}, outside the area of '
                 f'{WIDTH_M:g} m x {HEIGHT_M:g} m'

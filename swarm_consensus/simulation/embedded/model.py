@@ -22,24 +22,28 @@ CAMERA_FOV_DEG = 55.0
 TOP_HEIGHT_M, TOP_FOV_DEG = 11.0, 42.0
 STEP_S = 0.005
 WALL_HEIGHT_M = 0.8
-_CONE = ' '.join(
-    f'{0.22 * math.cos(n * math.tau / 16):.4f} {0.22 * math.sin(n * math.tau / 16):.4f} 0'
-    for n in range(16)
+FLOOR_RGB, WALL_RGB, WHEEL_RGB = (0.36, 0.38, 0.4), (0.75, 0.73, 0.68), (0.1, 0.1, 0.1)
+CASTER_M, CASTER_AHEAD_M = 0.03, 0.12
+# The cylinders of a robot: radius, height and centre height in m, mass in kg, colour.
+BODY = (
+    (BODY_M - 0.02, 0.07, 0.1, 2.0, (0.15, 0.3, 0.6)),
+    (MAST_M, 0.24, 0.24, 0.3, (0.9, 0.6, 0.1)),
 )
-_SHAPES = {
-    'crate': ('type="box" size="0.19 0.19 0.22"', 0.22),
-    'barrel': ('type="cylinder" size="0.19 0.26"', 0.26),
-    'ball': ('type="sphere" size="0.23"', 0.23),
-    'cone': ('type="mesh" mesh="cone"', 0.0),
+# Shape, radius (or half the width) and height of each kind of object, in m.
+SHAPES = {
+    'crate': ('box', 0.19, 0.44),
+    'barrel': ('cylinder', 0.19, 0.52),
+    'ball': ('sphere', 0.23, 0.46),
+    'cone': ('cone', 0.22, 0.56),
 }
-assert set(_SHAPES) == set(LABELS)
+assert set(SHAPES) == set(LABELS)
 
 
 def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
     """Return the model of an arena, whose pictures are at most of this size in pixels."""
     things = '\n'.join(_thing(number, thing) for number, thing in enumerate(arena.things))
     walls = '\n'.join(
-        f'<geom type="box" group="1" rgba="0.75 0.73 0.68 1" '
+        f'<geom type="box" group="1" {_rgba(WALL_RGB)} '
         f'pos="{(w.left_m + w.right_m) / 2:.4f} {(w.bottom_m + w.top_m) / 2:.4f} '
         f'{WALL_HEIGHT_M / 2}" size="{(w.right_m - w.left_m) / 2:.4f} '
         f'{(w.top_m - w.bottom_m) / 2:.4f} {WALL_HEIGHT_M / 2}"/>'
@@ -60,11 +64,11 @@ def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
     <headlight ambient="0.35 0.35 0.35" diffuse="0.35 0.35 0.35" specular="0 0 0"/>
     <map znear="0.005" zfar="5"/>
   </visual>
-  <asset><mesh name="cone" vertex="{_CONE} 0 0 0.56"/></asset>
+  <asset><mesh name="cone" vertex="{_cone()}"/></asset>
   <worldbody>
     <light directional="true" pos="0 0 5" dir="0.4 0.3 -1" diffuse="0.5 0.5 0.5"
       castshadow="false"/>
-    <geom name="floor" type="plane" size="20 20 0.1" rgba="0.36 0.38 0.4 1"/>
+    <geom name="floor" type="plane" size="20 20 0.1" {_rgba(FLOOR_RGB)}/>
     <camera name="top" pos="{WIDTH_M / 2} {HEIGHT_M / 2} {TOP_HEIGHT_M}" xyaxes="1 0 0 0 1 0"
       fovy="{TOP_FOV_DEG}"/>
     {walls}
@@ -78,13 +82,29 @@ def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
 """
 
 
+def _rgba(rgb: tuple[float, float, float]) -> str:
+    return 'rgba="{:.3f} {:.3f} {:.3f} 1"'.format(*rgb)
+
+
+def _cone() -> str:
+    """Return the vertices of a cone, for which MuJoCo has no primitive."""
+    _, radius_m, height_m = SHAPES['cone']
+    angles = (number * math.tau / 16 for number in range(16))
+    rim = (f'{radius_m * math.cos(a):.4f} {radius_m * math.sin(a):.4f} 0' for a in angles)
+    return f'{" ".join(rim)} 0 0 {height_m}'
+
+
 def _thing(number: int, thing: Thing) -> str:
-    shape, height_m = _SHAPES[thing.label]
-    red, green, blue = thing.color
-    place = f'pos="{thing.x_m:.4f} {thing.y_m:.4f} {height_m}" euler="0 0 {thing.yaw:.4f}"'
-    geometry = (
-        f'<geom name="thing/{number}" {shape} group="2" rgba="{red:.3f} {green:.3f} {blue:.3f} 1"'
-    )
+    kind, radius_m, height_m = SHAPES[thing.label]
+    z_m = 0.0 if kind == 'cone' else height_m / 2
+    shape = {
+        'box': f'type="box" size="{radius_m} {radius_m} {z_m}"',
+        'cylinder': f'type="cylinder" size="{radius_m} {z_m}"',
+        'sphere': f'type="sphere" size="{radius_m}"',
+        'cone': 'type="mesh" mesh="cone"',
+    }[kind]
+    place = f'pos="{thing.x_m:.4f} {thing.y_m:.4f} {z_m}" euler="0 0 {thing.yaw:.4f}"'
+    geometry = f'<geom name="thing/{number}" {shape} group="2" {_rgba(thing.color)}'
     if thing.moves:
         return f'<body name="thing/{number}" mocap="true" {place}>{geometry}/></body>'
     return f'{geometry} {place}/>'
@@ -95,21 +115,23 @@ def _robot(name: str, x_m: float, y_m: float, yaw: float) -> str:
         f'<body pos="0 {sign * TRACK_M / 2} {WHEEL_M}">'
         f'<joint name="{name}/{side}" type="hinge" axis="0 1 0" damping="0.01"/>'
         f'<geom type="cylinder" size="{WHEEL_M} 0.015" euler="{math.pi / 2:.6f} 0 0" '
-        f'mass="0.2" friction="1.2 0.01 0.001" rgba="0.1 0.1 0.1 1"/></body>'
+        f'mass="0.2" friction="1.2 0.01 0.001" {_rgba(WHEEL_RGB)}/></body>'
         for side, sign in (('left', 1), ('right', -1))
     )
     casters = '\n'.join(
-        f'<geom type="sphere" size="0.03" pos="{sign * 0.12} 0 0.03" mass="0.05" condim="1" '
-        f'priority="1" rgba="0.1 0.1 0.1 1"/>'
+        f'<geom type="sphere" size="{CASTER_M}" pos="{sign * CASTER_AHEAD_M} 0 {CASTER_M}" '
+        f'mass="0.05" condim="1" priority="1" {_rgba(WHEEL_RGB)}/>'
         for sign in (1, -1)
+    )
+    body = '\n'.join(
+        f'<geom type="cylinder" size="{radius_m} {height_m / 2}" pos="0 0 {z_m}" mass="{kg}" '
+        f'{_rgba(rgb)}/>'
+        for radius_m, height_m, z_m, kg, rgb in BODY
     )
     return f"""
 <body name="{name}" pos="{x_m:.4f} {y_m:.4f} 0" euler="0 0 {yaw:.4f}">
   <freejoint name="{name}"/>
-  <geom type="cylinder" size="{BODY_M - 0.02} 0.035" pos="0 0 0.1" mass="2"
-    rgba="0.15 0.3 0.6 1"/>
-  <geom type="cylinder" size="{MAST_M} 0.12" pos="0 0 0.24" mass="0.3"
-    rgba="0.9 0.6 0.1 1"/>
+  {body}
   <camera name="{name}" pos="{CAMERA_AHEAD_M} 0 {CAMERA_HEIGHT_M}"
     xyaxes="0 -1 0 {CAMERA_DOWN} 0 1" fovy="{CAMERA_FOV_DEG}"/>
   {wheels}

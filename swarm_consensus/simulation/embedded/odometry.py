@@ -32,6 +32,11 @@ class WheelOdometry:
         self.x_m = self.y_m = self.yaw = 0.0
         self.speed_mps = self.turn_radps = 0.0
 
+    @property
+    def pose(self) -> tuple[float, float, float]:
+        """Return x, y and yaw."""
+        return self.x_m, self.y_m, self.yaw
+
     def update(self, left_rad: float, right_rad: float, at_s: float) -> None:
         """
         Take in how far the wheels have turned.

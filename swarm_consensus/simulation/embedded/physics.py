@@ -75,6 +75,7 @@ class Physics:
 
     :param picture: width and height of the cameras in pixels.
     :param top: width and height of the view from above.
+    :param model: MJCF to load instead of the arena's standard model.
     :raises ImportError: MuJoCo is not installed; `missing` says so beforehand, and whether it can
         render.
     """
@@ -84,12 +85,13 @@ class Physics:
         arena: Arena,
         picture: tuple[int, int] = (64, 48),
         top: tuple[int, int] = (800, 640),
+        model: str = '',
     ) -> None:
         self._mujoco = mujoco = _load()
         self.arena = arena
         self.picture_size = picture
         self._top_size = top
-        text = mjcf(arena, max(picture[0], top[0]), max(picture[1], top[1]))
+        text = model or mjcf(arena, max(picture[0], top[0]), max(picture[1], top[1]))
         self.model = mujoco.MjModel.from_xml_string(text)
         self.data = mujoco.MjData(self.model)
         self._steps = 0
@@ -138,6 +140,10 @@ class Physics:
         left, right = self._motors[robot]
         self.data.ctrl[left] = (speed - turn * TRACK_M / 2) / WHEEL_M
         self.data.ctrl[right] = (speed + turn * TRACK_M / 2) / WHEEL_M
+
+    def is_current(self, robot: str, now_s: float) -> bool:
+        """Return True: `pose` and `scan` are computed on demand, and never stale."""
+        return True
 
     def pose(self, robot: str) -> tuple[float, float, float]:
         """Return x, y in m and yaw in rad of a robot."""
@@ -257,9 +263,7 @@ class Physics:
         renderer = self._renderers.get(size)
         if renderer is None:
             renderer = self._mujoco.Renderer(self.model, size[1], size[0])
-            flags = self._mujoco.mjtRndFlag
-            renderer.scene.flags[flags.mjRND_SHADOW] = 0
-            renderer.scene.flags[flags.mjRND_REFLECTION] = 0
+            renderer.scene.flags[self._mujoco.mjtRndFlag.mjRND_REFLECTION] = 0
             self._renderers[size] = renderer
         return renderer
 

@@ -18,7 +18,7 @@ LANES = tuple(
     tuple(f'test/node/test_{name}.py' for name in names.split())
     for names in (
         'tasks_through_kills agent_team releases getting_started event_log_faults recall',
-        'sim_tasks warehouse demo nav_robots your_detector places_in_simulation',
+        'sim_tasks gazebo warehouse demo nav_robots your_detector places_in_simulation',
     )
 )
 

@@ -93,7 +93,7 @@ def test_the_launch_file_asks_the_one_of_swarms_for_the_world(repository: Path) 
     ]
     assert given == [{'simulation': 'true'}]
     assert "'simulation',\n                default_value='false'" in swarm
-    assert "if argument('simulation') == 'true':\n        specs = simulated(swarm)" in swarm
+    assert 'specs = simulated(swarm) if simulation else' in swarm
 
 
 def test_robots_get_what_they_need_to_drive_to_objects_unless_the_file_has_it() -> None:

@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import math
-from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree
 
 import numpy as np
 import pytest
 
-from swarm_consensus.composition.gazebo import model_for
-from swarm_consensus.composition.gazebo_frames import description
 from swarm_consensus.sim import messages
+from swarm_consensus.sim.gazebo import arena_sdf, robot_model
 from swarm_consensus.simulation.embedded.arena import Arena, rooms
 from swarm_consensus.simulation.embedded.model import LIDAR_HEIGHT_M, TRACK_M, WHEEL_M
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
@@ -59,7 +56,7 @@ def test_odometry_and_transform_say_the_same_in_frames_of_their_own() -> None:
 def test_a_localization_says_where_odometry_began() -> None:
     wheels = WheelOdometry()
     wheels.x_m, wheels.y_m, wheels.yaw = 2.0, 0.5, 1.0
-    began = messages.localization('scout', AT, 'map', (3.0, 4.0, 1.0 + math.pi / 2), wheels)
+    began = messages.localization('scout', AT, 'map', (3.0, 4.0, 1.0 + math.pi / 2), wheels.pose)
     assert (began.header.frame_id, began.child_frame_id) == ('map', 'scout/odom')
     turned, moved = matrix(began.transform.rotation), began.transform.translation
     place = [moved.x, moved.y, moved.z] + turned @ [2.0, 0.5, 0.0]
@@ -132,15 +129,12 @@ def matrix(turn: Any) -> Any:
     )
 
 
-def test_frames_are_those_of_the_model_for_gazebo(repository: Path) -> None:
-    model = (repository / 'models' / 'swarm_robot' / 'model.sdf').read_text()
-    sdf = model_for('scout', '/scout', model)
-    for name in (messages.ODOM, messages.BASE, messages.LIDAR, messages.PICTURE):
-        assert f'>{messages.frame("scout", name)}<' in sdf
-    joints = ElementTree.fromstring(description('scout', sdf)).findall('joint')
-    hung = [
-        tuple(str(end.get('link')) for tag in ('parent', 'child') for end in joint.findall(tag))
-        for joint in joints
-    ]
-    mounts = messages.mounts('scout', AT)
-    assert sorted(hung) == sorted((each.header.frame_id, each.child_frame_id) for each in mounts)
+def test_sensors_are_mounted_as_in_gazebo() -> None:
+    model = robot_model.instance(arena_sdf.robot(4 / 3), 'scout', '/scout', 9)[0]
+    poses = {(parent, child): pose for parent, child, pose in robot_model.mounts(model)}
+    for each in messages.mounts('scout', AT):
+        pose = poses.pop((each.header.frame_id, each.child_frame_id))
+        at = each.transform.translation
+        assert np.allclose(pose.translation, (at.x, at.y, at.z))
+        assert np.allclose(pose.rotation, matrix(each.transform.rotation))
+    assert not poses

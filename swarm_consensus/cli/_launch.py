@@ -1,0 +1,159 @@
+"""The actions that the launch files share. Only they import this module: it needs `launch`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+import shutil
+import tempfile
+
+from launch import LaunchContext
+from launch.action import Action
+from launch.actions import (
+    EmitEvent,
+    ExecuteProcess,
+    LogInfo,
+    RegisterEventHandler,
+    Shutdown,
+)
+from launch.event_handlers import OnProcessExit, OnShutdown
+from launch.events import matches_action
+from launch.events.process import ProcessExited, ShutdownProcess
+from launch.substitutions import LaunchConfiguration
+from launch_ros.actions import Node
+
+from swarm_consensus.composition import middleware
+from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.compose import compose_view
+from swarm_consensus.composition.node_spec import NodeSpec
+from swarm_consensus.composition.parameter_file import (
+    Prepared,
+    logger_name,
+    prepare,
+    tool_environment,
+)
+from swarm_consensus.composition.supervision import EXIT_CONFIGURATION
+from swarm_consensus.composition.swarm import Swarm
+from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
+
+RESPAWN_DELAY = 2.0  # s
+
+
+def argument(context: LaunchContext, name: str) -> str:
+    """Return the value of a launch argument."""
+    return str(LaunchConfiguration(name).perform(context))
+
+
+def load(context: LaunchContext, file: str | Path) -> Swarm:
+    """Load a swarm.yaml for the robots and guests that the launch arguments select."""
+    robots, guests = _names(context, 'robots', 'robot'), _names(context, 'guests')
+    return load_swarm(file, robots=robots if robots or guests else None, guests=guests)
+
+
+def _temporary_directory(context: LaunchContext) -> Path:
+    """Return a directory that is removed at shutdown."""
+    directory = Path(tempfile.mkdtemp(prefix='swarm_'))
+    context.register_event_handler(
+        OnShutdown(on_shutdown=lambda event, context: shutil.rmtree(directory, True))
+    )
+    return directory
+
+
+def actions_of(
+    context: LaunchContext,
+    swarm: Swarm,
+    specs: Sequence[NodeSpec],
+    programs: Sequence[Command] = (),
+    *,
+    use_sim_time: bool,
+) -> list[Action]:
+    """Return the actions that start nodes and programs, by the arguments of swarm.launch.py."""
+    directory = _temporary_directory(context)
+    environment = tool_environment(swarm.network, directory)
+    respawn = argument(context, 'respawn') == 'true'
+    wanted = _names(context, 'robots', 'robot', 'guests')
+    # The world belongs to no robot.
+    specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]
+    actions: list[Action] = []
+    if argument(context, 'view') == 'true':
+        specs.append(compose_view(swarm, use_sim_time=use_sim_time))
+        actions.append(_frame_of_markers(environment))
+    warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
+    actions += [LogInfo(msg=warning) for warning in warnings]
+    for spec in specs:
+        node = _node(prepare(spec, directory), argument(context, 'log_level'), respawn)
+        actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential)]
+    for program in programs:
+        # launch would also respawn a program that has finished its work.
+        process = ExecuteProcess(
+            cmd=list(program.arguments),
+            name=program.label,
+            additional_env={**environment, 'PYTHONUNBUFFERED': '1', **program.environment},
+            output='screen',
+        )
+        actions += [process, _on_exit(process, program.label, False, program.essential)]
+    return actions
+
+
+def _names(context: LaunchContext, *arguments: str) -> list[str]:
+    """Return the names in comma-separated arguments, without duplicates."""
+    joined = ','.join(argument(context, name) for name in arguments)
+    return list(dict.fromkeys(name.strip() for name in joined.split(',') if name.strip()))
+
+
+def _node(prepared: Prepared, log_level: str, respawn: bool) -> Node:
+    spec = prepared.spec
+    return Node(
+        package=spec.package,
+        executable=spec.executable,
+        name=spec.name,
+        namespace=spec.namespace,
+        parameters=[str(prepared.parameter_file)],
+        remappings=list(spec.remappings),
+        ros_arguments=['--log-level', f'{logger_name(spec)}:={log_level}'],
+        additional_env=dict(prepared.environment),
+        output='screen',
+        emulate_tty=True,
+        respawn=respawn,
+        respawn_delay=RESPAWN_DELAY,
+    )
+
+
+def _frame_of_markers(environment: dict[str, str]) -> Node:
+    """
+    Return what makes the frame of the markers known to tf.
+
+    RViz shows nothing in a frame that it never heard of, and in a swarm without localisation nobody
+    else may speak of it. A frame more beside those that are there harms none.
+    """
+    frame = next(each.default for each in VIEW_PARAMETERS if each.name == 'frame_id')
+    return Node(
+        package='tf2_ros',
+        executable='static_transform_publisher',
+        name='swarm_view_frame',
+        arguments=['--frame-id', str(frame), '--child-frame-id', 'swarm_view'],
+        additional_env=environment,
+    )
+
+
+def _on_exit(process: ExecuteProcess, name: str, respawn: bool, essential: bool) -> Action:
+    """Prevent a restart that would not help, and end the launch with an essential process."""
+
+    def exited(event: ProcessExited, context: LaunchContext) -> list[Action] | None:
+        misconfigured = event.returncode == EXIT_CONFIGURATION
+        if context.is_shutdown:
+            return None
+        if essential and (misconfigured or not respawn):
+            if event.returncode:
+                # Only an exception gives `ros2 launch` an exit code other than 0.
+                raise RuntimeError(f'{name} failed with exit code {event.returncode}')
+            return [Shutdown(reason=f'{name} has ended')]
+        if not misconfigured:
+            return None
+        return [
+            LogInfo(msg=f'{name} is not restarted: what it said must be set right first'),
+            EmitEvent(event=ShutdownProcess(process_matcher=matches_action(process))),
+        ]
+
+    return RegisterEventHandler(OnProcessExit(target_action=process, on_exit=exited))

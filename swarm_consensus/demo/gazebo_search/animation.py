@@ -1,0 +1,50 @@
+"""Records Gazebo's overview camera as a GIF, with the swarm's map drawn into it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+import math
+from pathlib import Path
+
+import numpy as np
+from PIL import Image, ImageDraw, ImageFont
+from sensor_msgs.msg import Image as ImageMessage
+
+from swarm_consensus.client import MapObject
+from swarm_consensus.sim.gazebo import sdf
+from swarm_consensus.sim.gazebo.arena_sdf import OVERVIEW_FOV, OVERVIEW_POSE, OVERVIEW_SIZE
+
+FRAMES_MAX, FRAME_MS, LAST_FRAME_MS = 200, 80, 2500
+_CAMERA = sdf.transform(*OVERVIEW_POSE).inverse()
+
+
+class Animation:
+    """The frames so far."""
+
+    def __init__(self) -> None:
+        self._frames: list[Image.Image] = []
+        self._font = ImageFont.load_default(14)
+
+    def add(self, message: ImageMessage, objects: Sequence[MapObject], caption: str) -> None:
+        """Append a camera image, with the objects marked."""
+        frame = Image.frombytes('RGB', OVERVIEW_SIZE, bytes(message.data))
+        pen = ImageDraw.Draw(frame)
+        focal = frame.width / 2 / math.tan(OVERVIEW_FOV / 2)
+        for each in objects:
+            ahead, left, up = _CAMERA.apply(np.asarray(each.position))
+            x, y = frame.width / 2 - focal * left / ahead, frame.height / 2 - focal * up / ahead
+            pen.ellipse([x - 20, y - 20, x + 20, y + 20], outline='#37d67a', width=2)
+            pen.text((x, y + 29), each.label, 'white', self._font, 'mm')
+        pen.text((10, 8), caption, 'white', self._font)
+        self._frames.append(frame)
+
+    def save(self, path: Path) -> None:
+        """Write the GIF. All frames share one palette, so only changed pixels are stored."""
+        if not self._frames:
+            raise ValueError(f'{path} is not written: no image of the overview camera arrived')
+        chosen = self._frames[:: -math.ceil(len(self._frames) / FRAMES_MAX)][::-1]
+        palette = chosen[-1].quantize(255, Image.Quantize.MAXCOVERAGE)
+        first, *rest = (each.quantize(palette=palette, dither=Image.Dither.NONE) for each in chosen)
+        durations = [FRAME_MS] * len(rest) + [LAST_FRAME_MS]
+        path.parent.mkdir(parents=True, exist_ok=True)
+        first.save(path, 'GIF', save_all=True, append_images=rest, duration=durations, loop=0)

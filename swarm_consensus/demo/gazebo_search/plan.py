@@ -1,0 +1,54 @@
+"""The Gazebo runs in which robots search for objects; shared by `swarm sim` and launch."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+import sys
+
+from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.compose import PACKAGE
+from swarm_consensus.composition.simulated import with_tasks_at_objects
+from swarm_consensus.composition.swarm import Swarm
+from swarm_consensus.composition.swarm_paths import package_share
+from swarm_consensus.sim.gazebo.installation import Gazebo
+from swarm_consensus.sim.gazebo.plan import Options, Plan, prepare
+from swarm_consensus.sim.settings import ARENA_FILE
+
+LIMIT_S = 240.0
+STORAGE = 'storage'
+
+
+def search_file() -> Path:
+    """Return the swarm.yaml of the search."""
+    return package_share(PACKAGE) / 'config' / 'search.yaml'
+
+
+def tour_command(swarm: Swarm, *arguments: str) -> Command:
+    """Return the program that gives a swarm the tasks of a search."""
+    words = 'swarm_consensus.demo.object_tour', *arguments, *(each.name for each in swarm.robots)
+    return Command('tasks', '', (sys.executable, '-m', *words))
+
+
+def prepare_tour(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> Plan:
+    """As `prepare`, with detectors, workers and tasks added to the swarm."""
+    plan = prepare(with_tasks_at_objects(swarm), gazebo, options, directory)
+    tour = tour_command(swarm, '--arena', str(directory / ARENA_FILE))
+    return replace(plan, programs=(*plan.programs, tour))
+
+
+def prepare_search(
+    swarm: Swarm,
+    gazebo: Gazebo,
+    options: Options,
+    directory: Path,
+    limit_s: float = LIMIT_S,
+    animation: Path | None = None,
+) -> Plan:
+    """As `prepare`, with empty storage and a referee that ends the run."""
+    swarm = replace(swarm, storage_folder=str(directory / STORAGE))
+    plan = prepare(swarm, gazebo, replace(options, overview=animation is not None), directory)
+    words = [f'{__package__}.referee', str(swarm.file), str(directory), str(limit_s)]
+    words += [str(animation)] if animation else []
+    referee = Command('search', '', (sys.executable, '-m', *words), respawn=False, essential=True)
+    return replace(plan, programs=(*plan.programs, referee))

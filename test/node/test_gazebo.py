@@ -1,0 +1,146 @@
+"""`swarm sim --gazebo` with the real server, bridge and nodes."""
+
+import asyncio
+import itertools
+import math
+import os
+import re
+import shutil
+import signal
+
+from geometry_msgs.msg import Twist
+from nav_msgs.msg import Odometry
+from PIL import Image as Gif
+import pytest
+from rclpy.qos import qos_profile_sensor_data
+from rosgraph_msgs.msg import Clock
+from sensor_msgs.msg import Image
+from swarm_testing import gazebo
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.client import SwarmClient, TaskStatus
+from swarm_consensus.msg import RadioLinks
+from swarm_consensus.nodes.simulated_radio import LINKS_QOS
+from swarm_consensus.nodes.transform_topics import feed_transforms
+from swarm_consensus.perception.errors import Problems
+from swarm_consensus.perception.transforms import TransformBuffer
+from swarm_consensus.simulation.embedded.arena import draw
+
+# The robot starts in front of the one object, a crate.
+SEED, START = 22, (3.0, 1.0, 1.4)
+HEAD = 'swarm: depot\nstorage: {folder: state}\nnetwork: {transport: udp}\n'
+RATES = 'camera_rate: 2, scan_rate: 5, clock_rate: 25'
+
+
+def seconds(stamp):
+    return stamp.sec + stamp.nanosec / 1e9
+
+
+def place(odometry):
+    return odometry.pose.pose.position.x, odometry.pose.pose.position.y
+
+
+async def objects():
+    async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
+        return (await swarm.objects()).objects
+
+
+async def carry_out(name, x, y):
+    async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm, asyncio.timeout(WAIT_S):
+        await swarm.tasks.add(name, x, y, timeout=60.0)
+        while True:
+            for task in (await swarm.tasks.list(prefix=name, ended=True)).tasks:
+                if task.status.ended:
+                    return task.status
+            await asyncio.sleep(0.3)
+
+
+def test_a_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
+    file = tmp_path / 'swarm.yaml'
+    simulation = f'seed: {SEED}, objects: 1, starts: {list(START)}, {RATES}'
+    file.write_text(f'{HEAD}robots: 1\nsimulation: {{{simulation}}}\n')
+    (crate,) = draw(SEED, ('robot_1',), 1, [START]).things
+    there = crate.x_m, crate.y_m
+    run = gazebo.start(processes, file, '--tasks')
+    with NodeProbe('/') as probe:
+        truth = probe.collect(Odometry, '/robot_1/ground_truth')
+        clock = probe.collect(Clock, '/clock', qos_profile_sensor_data)
+        probe.wait_for(lambda: 'robot_1 drives to object_' in run.output)
+        found = [each for each in asyncio.run(objects()) if each.label == 'crate']
+        assert any(math.dist(each.position[:2], there) < 0.15 for each in found)
+        probe.wait_for(lambda: 'robot_1 has visited object_' in run.output)
+    assert min(math.dist(place(each), there) for each in truth) < 1.0 < math.dist(START[:2], there)
+    assert 1 < len(clock) <= 25 * seconds(clock[-1].clock) + 1
+    assert run.interrupt() == 0
+    assert 'frame_id' not in run.output and 'Traceback' not in run.output
+
+
+def test_in_a_world_of_the_user_through_slip_reset_and_crashes(processes, tmp_path, repository):
+    world = shutil.copy(repository / 'worlds' / 'search.sdf', tmp_path / 'my world.sdf')
+    file = tmp_path / 'swarm.yaml'
+    simulation = f'seed: 4, starts: [0, -0.5, 1.57], {RATES}'
+    file.write_text(f'{HEAD}robots: 1\nworker: nav2\nsimulation: {{{simulation}}}\n')
+    run = gazebo.start(processes, file, '--world', world)
+    run.wait_for_output('simulation.seed has no effect with the world')
+    with NodeProbe('/') as probe:
+        truth = probe.collect(Odometry, '/robot_1/ground_truth')
+        wheels = probe.collect(Odometry, '/robot_1/odom')
+        links = probe.collect(RadioLinks, '/radio_links', LINKS_QOS)
+        frames = TransformBuffer()
+        subscribe = lambda *arguments: probe.node.create_subscription(*arguments, raw=True)
+        feed_transforms(frames, subscribe, Problems(), lambda _: None)
+        command = probe.publisher(Twist, '/robot_1/cmd_vel')
+        probe.wait_for(lambda: truth and wheels and links and 'ready after' in run.output)
+
+        def drive(speed, until):
+            twist = Twist()
+            twist.linear.x = speed
+            probe.wait_for(lambda: command.publish(twist) or until())
+
+        # Backwards into the inner wall, where the wheels slip.
+        drive(math.nan, lambda: 'the velocity is not finite' in run.output)
+        drive(-50.0, lambda: place(wheels[-1])[0] < -2.5)
+        drive(0.0, lambda: all(abs(each.twist.twist.linear.x) < 1e-3 for each in wheels[-20:]))
+        speeds = [(seconds(each.header.stamp), each.twist.twist.linear.x) for each in wheels]
+        assert min(speed for _, speed in speeds) == pytest.approx(-0.8, abs=0.02)
+        assert max(abs(b - a) / (t - s) for (s, a), (t, b) in itertools.pairwise(speeds)) < 2.2
+        stamp_ns = round(seconds(truth[-10].header.stamp) * 1e9)
+        localized = frames.lookup('map', 'robot_1/base_link', stamp_ns).translation[:2]
+        assert math.dist(localized, place(truth[-10])) < 0.01 and -1.6 < localized[1] < -1.2
+
+        def camera_is_subscribed():
+            info = gazebo.gz('topic', '-i', '-t', '/robot_1/camera/image_raw', run=run)
+            return 'Subscribers [' in info
+
+        assert not camera_is_subscribed()
+        images = probe.collect(Image, '/robot_1/camera/image_raw')
+        probe.wait_for(lambda: images and camera_is_subscribed())
+        assert (images[0].width, images[0].header.frame_id) == (160, 'robot_1/camera_optical')
+
+        types = '--reqtype', 'gz.msgs.WorldControl', '--reptype', 'gz.msgs.Boolean'
+        request = '--timeout', '30000', '--req', 'reset: {all: true}'
+        gazebo.gz('service', '-s', '/world/search/control', *types, *request, run=run)
+        probe.wait_for(lambda: 'the world was reset' in run.output)
+        probe.wait_for(lambda: math.dist(place(truth[-1]), (0.0, -0.5)) < 0.02)
+
+        os.kill(gazebo.pids(run, 'gazebo_bridge')[0], signal.SIGKILL)
+        probe.wait_for(lambda: len(gazebo.pids(run, 'gazebo_bridge')) == 2)
+        images.clear()
+        probe.wait_for(lambda: len(images) > 2)
+        assert asyncio.run(carry_out('behind_the_wall', -0.8, -2.5)) is TaskStatus.DONE
+        probe.wait_for(lambda: math.dist(place(truth[-1]), (-0.8, -2.5)) < 0.3)
+    os.kill(gazebo.pids(run, 'gazebo')[0], signal.SIGKILL)
+    assert run.wait() == 1 and 'gazebo died (SIGKILL); not restarted' in run.output
+
+
+@pytest.mark.alone
+def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, tmp_path):
+    run = gazebo.start(processes, '--animation', tmp_path / 'search.gif')
+    assert run.wait(5 * WAIT_S) == 0
+    assert 'consensus_node died (SIGKILL)' in run.output
+    assert int(re.search(r'swarm, committed\W+\d+\W+(\d+)', run.output)[1]) >= 7
+    assert int(re.search(r'false objects: (\d+)', run.output)[1]) <= 1
+    assert int(re.search(r'(\d+) of \d+ tasks done', run.output)[1]) >= 16 + 7
+    assert '3 of 3 robots have the same map' in run.output
+    assert Gif.open(tmp_path / 'search.gif').n_frames > 20
