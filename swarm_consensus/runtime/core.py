@@ -22,6 +22,7 @@ from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.runtime.requests import Requests
 from swarm_consensus.runtime.robot_searches import RobotSearches
 from swarm_consensus.runtime.sender import Sender
+from swarm_consensus.runtime.step_interlock import StepInterlock
 from swarm_consensus.storage import Storage
 from swarm_consensus.storage.chunks import Chunks
 from swarm_consensus.transport.codec import Codec
@@ -47,6 +48,7 @@ class Core:
     :param missions: the code of missions and activities that this robot has.
     :param carried: what features say by the way of the evidence.
     :param searches: of missions that want a robot.
+    :param interlock: keeps mission steps from running during a stop.
     :param commands: reads and writes the commands in the log.
     :param touched: subjects that something has happened to since the last step, at any time.
     :param log_held: returns whether the disk is full and the log stands still.
@@ -78,6 +80,7 @@ class Core:
     proposals: Proposals
     carried: CarriedItems
     searches: RobotSearches = field(default_factory=RobotSearches)
+    interlock: StepInterlock = field(default_factory=StepInterlock)
     commands: Codec[AnyCommand]
     touched: set[str]
     log_held: Callable[[], bool]

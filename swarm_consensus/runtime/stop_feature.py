@@ -18,6 +18,7 @@ from swarm_consensus.decision.stop_releases import (
     StopReleases,
 )
 from swarm_consensus.decision.types import Status
+from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
 from swarm_consensus.protocols.stop import (
     FleetStop,
     GateOrder,
@@ -111,7 +112,9 @@ class StopFeature(Feature):
             listen_ticks=ticks(LISTEN_NS),
             gate_ticks=ticks(GATE_NS),
         )
-        self.fleet = FleetStop(settings, kept_stops(core.records))
+        self._interlock = interlock = core.interlock
+        self.fleet = FleetStop(settings, kept_stops(core.records), lambda: interlock.busy())
+        interlock.may_start = self._step_may_start
         # Of each request: when it ends, and the first question whose answers count; those who only
         # want to know how the robots move take any that still count, and these are from 0.
         self._waiting: dict[int, tuple[int, int]] = {}
@@ -144,6 +147,10 @@ class StopFeature(Feature):
         else:
             self._release(request, now_ns, outputs)
         self._tell(outputs)
+
+    def _step_may_start(self, now_ns: int) -> bool:
+        self._catch_up(now_ns)
+        return self.fleet.permits_step(ask=self._state.format >= PAUSE_FORMAT)
 
     def _is_repeated(self, request_id: str) -> bool:
         if not request_id:
@@ -315,6 +322,10 @@ class StopFeature(Feature):
     def _tell(self, outputs: list[Output]) -> None:
         """Tell the gate whether the robot may move, where that is new or was asked for."""
         fleet = self.fleet
+        stopped = fleet.reason if fleet.bound else ''
+        if stopped != self._interlock.stopped:
+            self._interlock.stopped = stopped
+            self._interlock.on_change(outputs)
         # While no gate reports, nobody keeps account of the majority: one that starts later would
         # open by what was true before.
         incarnation = self._incarnation if fleet.gated else 0

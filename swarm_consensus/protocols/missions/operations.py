@@ -24,6 +24,9 @@ from swarm_consensus.protocols.missions.bounds import (
 from swarm_consensus.protocols.missions.events import AnyCommandEvent
 from swarm_consensus.protocols.values import value
 
+# The format that brought `Pause`, and how long one `Pause` lasts, in committed time.
+PAUSE_FORMAT, PAUSE_MS = 13, 3000
+
 
 @value
 class Begin:
@@ -179,6 +182,21 @@ class Forget:
     mission: MissionId
 
 
+@value
+class Pause:
+    """
+    Freeze the timeouts of activities, or timers, for PAUSE_MS; a stopped robot renews it.
+
+    It expires by itself, so a robot that dies during a stop leaves nothing paused.
+
+    :param numbers: of the commands that scheduled them.
+    """
+
+    mission: MissionId
+    run: int
+    numbers: Annotated[tuple[int, ...], Bounds(length_max=APPEND_EVENTS_MAX)]
+
+
 OPERATIONS: tuple[tuple[int, type], ...] = (
     (1, Begin),
     (2, Claim),
@@ -190,6 +208,7 @@ OPERATIONS: tuple[tuple[int, type], ...] = (
     (8, Cancel),
     (9, Halt),
     (10, Forget),
+    (11, Pause),
 )
 Operation = (
     Begin
@@ -202,6 +221,7 @@ Operation = (
     | Cancel
     | Halt
     | Forget
+    | Pause
 )
 AnyOperation = Annotated[Operation, Kinds(OPERATIONS)]
 

@@ -11,7 +11,7 @@ once: until then somebody may read its answer.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Annotated
 
 from swarm_consensus.protocols.bounds import Bounds
@@ -59,13 +59,17 @@ class FleetStop:
     The stops as one robot knows them.
 
     :param kept: those that its disk gave back.
+    :param busy: returns whether something may be moving that the gate does not see, such as an arm.
     :ivar hold: counts how often the robot was told to stop in this boot; whoever says that it is at
         rest names it, so nothing said earlier is taken for an answer.
     :ivar unkept: the stops are not on the disk as they are here.
     :ivar asking: somebody waits for the motion of all robots.
     """
 
-    def __init__(self, config: StopConfig, kept: Iterable[Stop] = ()) -> None:
+    def __init__(
+        self, config: StopConfig, kept: Iterable[Stop] = (), busy: Callable[[], bool] = bool
+    ) -> None:
+        self._busy = busy
         self._config = config
         self._stops = {stop.robot: stop for stop in kept}
         self._ended: Mapping[str, Order] = {}
@@ -84,6 +88,8 @@ class FleetStop:
         self._gate: tuple[int, Motion] = (0, Motion.UNKNOWN)
         self._silence = 0
         self._informed = False
+        self._step_waits = False
+        self._was_released = False
         self._inform_from = 1
         self._shared = False
         self._voters: Collection[str] = ()
@@ -105,7 +111,7 @@ class FleetStop:
         return self._alone is not None
 
     @property
-    def _bound(self) -> bool:
+    def bound(self) -> bool:
         """Return whether a stop holds that was not released here."""
         alone = self._alone
         if alone is None:
@@ -115,21 +121,38 @@ class FleetStop:
     @property
     def held(self) -> bool:
         """Return whether the robot must not move."""
-        if self._bound or self._now < self._rest_until:
+        if self.bound or self._now < self._rest_until:
             return True
         return not (self._informed or self.alone)
 
     @property
     def motion(self) -> Motion:
         """Return how this robot moves."""
-        if not self._bound:
+        if not self.bound:
             return Motion.RELEASED
+        if self._busy():
+            return Motion.STOPPING
         hold, motion = self._gate
         if not self.gated:
             return Motion.UNKNOWN
         if motion is Motion.AT_REST and (hold != self.hold or self.unkept and self._shared):
             return Motion.STOPPING
         return motion
+
+    def permits_step(self, ask: bool) -> bool:
+        """
+        Return whether a mission step may start.
+
+        :param ask: a robot without a gate first asks a majority for stops, once in each boot.
+        """
+        self._step_waits = ask
+        if self.gated or self._stops or self._was_released:
+            return not self.held
+        return self._informed or not ask
+
+    @property
+    def _needs_informants(self) -> bool:
+        return not self._informed and (self._step_waits or self.gated)
 
     def motion_of(self, robot: str, since: int) -> Motion | None:
         """
@@ -142,7 +165,7 @@ class FleetStop:
     @property
     def reason(self) -> str:
         """Return why the robot must not move, in words."""
-        if self._bound:
+        if self.bound:
             return f'stopped: {", ".join(stop.name for stop in self.stops)}'
         if not (self._informed or self.alone):
             return 'no majority of the swarm has said yet whether a stop holds'
@@ -151,7 +174,8 @@ class FleetStop:
     @property
     def quiet(self) -> bool:
         """Return whether nothing depends on the time or on what the others do."""
-        return not (self._stops or self.unkept or self.asking or self.alone or self.gated)
+        active = self._stops or self.unkept or self.asking or self.alone or self.gated
+        return not (active or self._needs_informants)
 
     @property
     def talks(self) -> bool:
@@ -209,7 +233,7 @@ class FleetStop:
         gone = tuple(s for s in self.stops if s.order <= ended.get(s.robot, _NONE))
         for stop in gone:
             del self._stops[stop.robot]
-            self.unkept = True
+            self.unkept = self._was_released = True
         self._look()
         return gone
 
@@ -272,7 +296,7 @@ class FleetStop:
         if self.unkept or self._speak or self.survey.has_new_reports:
             return 1
         due, gated = _NEVER, self.gated
-        if self.asking or gated and not self._informed:
+        if self.asking or self._needs_informants:
             due = self._ask_at
         if self._stops:
             due = min(due, self._repeat_at)
@@ -327,7 +351,7 @@ class FleetStop:
         """
         survey = self.survey
         if ticked:
-            wants = self.asking or self.gated and not self._informed
+            wants = self.asking or self._needs_informants
             if wants and self._now >= self._ask_at:
                 self.ask()
             if self._stops and self._now >= self._repeat_at:
