@@ -384,6 +384,8 @@ consensus:
   # action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the token of the activity into
   # a field of the goal.
   #activities: []
+  # Names of activities that move nothing, and go on during a stop of all robots.
+  #harmless_activities: []
   # If a robot is silent for so long, another one takes over its missions. Between 0.5 and 3600 s.
   #mission_lease: 5.0
   # How many activities run on this robot at once. Between 1 and 1000.

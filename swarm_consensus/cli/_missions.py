@@ -28,9 +28,10 @@ def try_missions(specs: Iterable[NodeSpec]) -> list[str]:
                 continue
             missions = _texts(spec, 'missions')
             activities = _texts(spec, 'activities')
-            key = (*missions, '', *activities)
+            harmless = _texts(spec, 'harmless_activities')
+            key = (*missions, '', *activities, '', *harmless)
             if key not in tried:
-                tried[key] = _problems(missions, activities)
+                tried[key] = _problems(missions, activities, harmless)
             for problem in tried[key]:
                 wrong.setdefault(problem, []).append(spec.label)
     finally:
@@ -44,7 +45,9 @@ def _texts(spec: NodeSpec, name: str) -> tuple[str, ...]:
     return tuple(map(str, given))
 
 
-def _problems(missions: Iterable[str], activities: Iterable[str]) -> list[str]:
+def _problems(
+    missions: Iterable[str], activities: Iterable[str], harmless: Iterable[str]
+) -> list[str]:
     registry = Registry()
     problems = []
     for entry in missions:
@@ -58,12 +61,17 @@ def _problems(missions: Iterable[str], activities: Iterable[str]) -> list[str]:
         try:
             if not found.startswith('action:'):
                 registry.add_activity(found, name)
-            elif find_spec('rclpy') is not None:
+                continue
+            if find_spec('rclpy') is not None:
                 # Elsewhere there are no types of actions to look for.
                 action_of(entry, name, found)
-                registry.add_activity(lambda context, given: None, name)
+            registry.add_activity(lambda context, given: None, name)
         except RegistryError as error:
             problems.append(f'activities: {error}')
+    try:
+        registry.check_harmless(harmless)
+    except RegistryError as error:
+        problems.append(str(error))
     return problems
 
 

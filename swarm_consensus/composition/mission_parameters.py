@@ -21,6 +21,12 @@ MISSION_PARAMETERS: tuple[Parameter, ...] = (
         element=str,
     ),
     Parameter(
+        'harmless_activities',
+        [],
+        'Names of activities that move nothing, and go on during a stop of all robots.',
+        element=str,
+    ),
+    Parameter(
         'mission_lease',
         5.0,
         'If a robot is silent for so long, another one takes over its missions.',

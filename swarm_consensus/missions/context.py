@@ -21,7 +21,7 @@ from swarm_consensus.missions.errors import (
     HistoryFullError,
     TimedOutError,
 )
-from swarm_consensus.missions.handles import ActivityHandle, ChildHandle, TimerHandle
+from swarm_consensus.missions.handles import ANY_STEP, ActivityHandle, ChildHandle, TimerHandle
 from swarm_consensus.missions.loop import Future, Task
 from swarm_consensus.missions.payload import pack
 from swarm_consensus.missions.places import caller
@@ -343,6 +343,7 @@ class Mission:
         if future.done:
             return future.result()
         timer = self.sleep(seconds)
+        timer.limits = future.number if isinstance(future, ActivityHandle) else ANY_STEP
         try:
             await self.select(future, timer)
         finally:

@@ -13,6 +13,7 @@ from swarm_consensus.missions.errors import (
 )
 from swarm_consensus.missions.loop import Future
 from swarm_consensus.missions.payload import unpack
+from swarm_consensus.protocols.missions.activity_policy import FLEET_STOP
 from swarm_consensus.protocols.missions.events import (
     ActivityCancelled,
     ActivityCancelRequested,
@@ -26,6 +27,8 @@ from swarm_consensus.protocols.missions.events import (
     Timeout,
     TimerCancelled,
 )
+
+ANY_STEP = 0
 
 
 class _Handle(Future[object]):
@@ -85,6 +88,7 @@ class ActivityHandle(_Handle):
                 text = f"activity '{self._name}' ran out of schedule-to-close time, {seconds:g} s"
                 self.lose(ActivityTimedOutError(text, True))
 
+        timer.limits = self.number
         timer.when_done(rang)
         self.when_done(timer.cancel)
 
@@ -102,7 +106,8 @@ class ActivityHandle(_Handle):
         elif isinstance(event, ActivityCancelled):
             self.fail(Cancelled(f'{what} was cancelled'))
         elif isinstance(event, ActivityFailed):
-            self.fail(ActivityError(f'{what}: {event.message}', event.kind))
+            error = ActivityUnknownError if event.kind == FLEET_STOP else ActivityError
+            self.fail(error(f'{what}: {event.message}', event.kind))
         elif isinstance(event, ActivityTimedOut):
             started = event.timeout is not Timeout.SCHEDULE_TO_START or event.attempt > 1
             which = event.timeout.name.lower().replace('_', '-')
@@ -114,9 +119,18 @@ class ActivityHandle(_Handle):
 
 
 class TimerHandle(_Handle):
-    """A timer under way."""
+    """
+    A timer under way.
 
-    __slots__ = ()
+    :ivar limits: number of the activity whose timeout it is, or ANY_STEP; None for a plain sleep.
+        A timeout pauses while a stop holds up its step.
+    """
+
+    __slots__ = ('limits',)
+
+    def __init__(self, engine: Engine, number: int, name: str, wait: bool) -> None:
+        super().__init__(engine, number, name, wait)
+        self.limits: int | None = None
 
     def cancel(self) -> None:
         """Stop it."""

@@ -7,7 +7,7 @@ called by the name of its entry point's function unless it is given another one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 import hashlib
 import importlib
 import inspect
@@ -95,6 +95,17 @@ class Registry:
             )
         _bind(found, f"activity '{name}'", 'context and input', 2)
         self._activities[name] = found
+
+    def check_harmless(self, names: Iterable[str]) -> None:
+        """
+        Check the setting `harmless_activities`.
+
+        :raises RegistryError: it names an activity that this robot does not have.
+        """
+        for name in names:
+            if name not in self._activities:
+                known = ', '.join(self.activities) or 'none'
+                raise RegistryError(f"harmless_activities: no activity '{name}'; known: {known}")
 
     def mission(self, name: str) -> MissionCode | None:
         """Return the code of a mission; None: this robot does not have it."""

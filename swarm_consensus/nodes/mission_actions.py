@@ -4,19 +4,25 @@ of life, and whoever asks the activity to end cancels the goal and waits for its
 
 Rules: an activity runs in a thread of its own, and what ends it is looked at there. Whatever became
 of a goal that was accepted is known from its server alone: where that is gone, or knows nothing of
-the goal any more, nobody knows how far it came, and that is what the log is told.
+the goal any more, nobody knows how far it came, and that is what the log is told. Such a goal
+is still cancelled, as an orphan (`orphan_goals.py`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from pathlib import Path
 import threading
 import time
 from typing import Any
+import uuid
 
 from action_msgs.msg import GoalStatus
 from rclpy.callback_groups import CallbackGroup
+from rclpy.clock import Clock, ClockType
+from unique_identifier_msgs.msg import UUID
 
+from swarm_consensus.event_log.files import Folder
 from swarm_consensus.missions import MissionError
 from swarm_consensus.missions.payload import pack
 from swarm_consensus.nodes.action_client import ActionClient
@@ -27,10 +33,11 @@ from swarm_consensus.nodes.mission_activities import (
     ActivityContext,
     OutcomeUnknown,
 )
+from swarm_consensus.nodes.orphan_goals import DISCOVERY_S, RETRY_S, OrphanCanceller
+from swarm_consensus.runtime.events import Input
+from swarm_consensus.runtime.goal_journal import GoalJournal
 
-# How long the server of an action may take to be found.
-DISCOVERY_S = 10.0
-# How long it may take to say whether it takes a goal.
+# How long a server may take to say whether it takes a goal.
 ANSWER_S = 10.0
 # How long it may be away before nobody waits for it any more.
 AWAY_S = 5.0
@@ -48,7 +55,9 @@ class RosActions:
     def __init__(self, node: ManagedNode, group: CallbackGroup) -> None:
         self._node = node
         self._group = group
-        self._clients: list[ActionClient] = []
+        self._clients: list[tuple[str, ActionClient]] = []
+        self._orphans: OrphanCanceller | None = None
+        self._timer: Any = None
         self._closed = threading.Event()
 
     def activity(
@@ -63,21 +72,59 @@ class RosActions:
             return None
         topic, kind, field = action_of(entry, name, found)
         client = ActionClient(self._node, kind, topic, callback_group=self._group)
-        self._clients.append(client)
+        self._clients.append((topic, client))
+        if self._timer is None:
+            steady = Clock(clock_type=ClockType.STEADY_TIME)
+            self._timer = self._node.create_timer(RETRY_S, self._sweep, clock=steady)
 
         def call(context: ActivityContext, given: Any) -> object:
             goal = kind.Goal()
             if field:
                 setattr(goal, field, context.token)
-            return _Goal(self._node, client, topic, context, self._closed).run(goal, given)
+            assert self._orphans is not None
+            sent = _Goal(self._node, client, topic, context, self._closed, self._orphans)
+            return sent.run(goal, given)
 
         return call
+
+    def open(self, directory: Path, put: Callable[[Input], object]) -> None:
+        """
+        Load the goals that an earlier run has left behind, before any activity runs.
+
+        :raises OSError: the directory cannot be used.
+        """
+        if self._clients or directory.exists():
+            directory.mkdir(exist_ok=True)
+            journal = GoalJournal(Folder(directory), put)
+            self._orphans = OrphanCanceller(self._node, dict(self._clients), journal)
+        if not self._clients:
+            self._sweep()  # there is no timer
+
+    def cancel_all(self) -> None:
+        """Cancel every goal, because the node deactivates or shuts down."""
+        if self._orphans is not None:
+            self._orphans.journal.abandon()
+        self._sweep()
+
+    def unconfirmed(self) -> set[str]:
+        """Return the actions whose servers have not yet reported the end of a cancelled goal."""
+        return set() if self._orphans is None else set(self._orphans.journal.orphans().values())
+
+    def _sweep(self) -> None:
+        if self._orphans is not None:
+            self._orphans.sweep()
 
     def destroy(self) -> None:
         """Destroy the clients; nobody waits for them any more."""
         self._closed.set()
+        if self._timer is not None:
+            self._node.destroy_timer(self._timer)
+        for action in sorted(self.unconfirmed()):
+            self._node.get_logger().warning(
+                f"a goal of '{action}' may still be running; the next start cancels it again"
+            )
         while self._clients:
-            self._clients.pop().destroy()
+            self._clients.pop()[1].destroy()
 
 
 class _Goal:
@@ -94,12 +141,16 @@ class _Goal:
         topic: str,
         context: ActivityContext,
         closed: threading.Event,
+        orphans: OrphanCanceller,
     ) -> None:
         self._node = node
         self._client = client
         self._topic = topic
         self._context = context
         self._closed = closed
+        self._orphans = orphans
+        self._id = uuid.uuid4().bytes
+        self._given_up = False
 
     def run(self, goal: Any, given: object) -> object:
         """Carry it out."""
@@ -111,10 +162,18 @@ class _Goal:
             except ValueError as error:
                 raise MissionError(f'the goal: {error}', 'BadGoal') from None
         self._find()
-        handle = self._send(goal)
-        if not handle.accepted:
+        self._orphans.journal.open(self._id, self._topic)
+        try:
+            handle = self._send(goal)
+            response = self._ended(handle) if handle and handle.accepted else None
+            self._orphans.close(self._id)
+        finally:
+            self._given_up = True
+            self._orphans.journal.abandon(self._id)
+        if handle is None:
+            self._context.wait(0)
+        if response is None:
             raise MissionError(f"the goal was rejected by '{self._topic}'", 'Rejected')
-        response = self._ended(handle)
         if response.status == GoalStatus.STATUS_SUCCEEDED:
             return plain(response.result)
         if response.status == GoalStatus.STATUS_CANCELED:
@@ -122,6 +181,9 @@ class _Goal:
             self._context.wait(0)
             raise MissionError(f"the goal of '{self._topic}' was cancelled", 'Cancelled')
         if response.status == GoalStatus.STATUS_ABORTED:
+            if self._context.stopped:
+                # Some servers answer a cancel request with an abort.
+                self._context.wait(0)
             told = plain(response.result)
             raise MissionError(f"the goal of '{self._topic}' ended Aborted: {told}", 'Aborted')
         raise self._unknown('does not know the goal any more')
@@ -133,27 +195,40 @@ class _Goal:
             if time.monotonic() > until:
                 raise MissionError(f"there is no server of the action '{self._topic}'", 'NoServer')
             self._context.wait(_POLL_S)
+        # A server that runs goals in parallel must not get this one beside its predecessor.
+        while self._topic in self._orphans.journal.orphans().values():
+            if time.monotonic() > until:
+                raise MissionError(f"'{self._topic}' has not ended a cancelled goal", 'Busy')
+            self._context.wait(_POLL_S)
 
     def _send(self, goal: Any) -> Any:
         """
-        Send the goal and return its handle, whether or not the activity is asked to end meanwhile.
+        Send the goal and return its handle; None: the activity was cancelled before that.
 
-        A goal whose handle is not known could not be cancelled.
+        Once it is sent, its answer is awaited in any case: a cancel request could overtake it.
         """
         sent: list[Any] = []
         done = threading.Event()
 
+        def answered(future: Any) -> None:
+            if self._given_up and (handle := future.result()) and handle.accepted:
+                self._orphans.accepted_late(self._id, self._topic, handle)
+            done.set()
+
         def send() -> None:
+            if self._context.cancelled or self._given_up:
+                done.set()
+                return
             # In the thread of the executor: rclpy forgets an answer that comes before another
             # thread that sends is through with it. What goes wrong is raised where it is awaited.
             try:
-                future = self._client.send_goal_async(goal, feedback_callback=self._told)
+                future = self._client.send_goal_async(goal, self._told, UUID(uuid=list(self._id)))
             except Exception as error:  # noqa: BLE001
                 sent.append(error)
                 done.set()
             else:
                 sent.append(future)
-                future.add_done_callback(lambda _: done.set())
+                future.add_done_callback(answered)
 
         executor = self._node.executor
         if executor is None:
@@ -163,6 +238,8 @@ class _Goal:
         while not done.wait(_POLL_S):
             if self._closed.is_set() or time.monotonic() > until:
                 raise self._unknown('has not said whether it takes the goal')
+        if not sent:
+            return None
         if isinstance(sent[0], Exception):
             raise MissionError(f"the goal of '{self._topic}': {sent[0]}", 'NotSent')
         return sent[0].result()

@@ -12,7 +12,12 @@ from swarm_consensus.runtime.activity_context import (
     OutcomeUnknown,
 )
 from swarm_consensus.runtime.events import Input
-from swarm_consensus.runtime.mission_events import ActivityJob, ActivityKey, ActivityStop
+from swarm_consensus.runtime.mission_events import (
+    ActivityJob,
+    ActivityKey,
+    ActivityStop,
+    StoppedNotification,
+)
 
 __all__ = ['ActivityCancelled', 'ActivityContext', 'ActivityThreads', 'OutcomeUnknown']
 
@@ -31,16 +36,26 @@ class ActivityThreads:
         self._registry = registry
         self._put = put
         self._robot = robot
+        self._stopped = ''
+        self._closed = False
         self._running: dict[ActivityKey, ActivityContext] = {}
 
-    def deliver(self, output: ActivityJob | ActivityStop) -> None:
+    def deliver(self, output: ActivityJob | ActivityStop | StoppedNotification) -> None:
         """Begin an activity, or ask one to end; in the thread of the runtime."""
+        if isinstance(output, StoppedNotification):
+            self._stopped = output.stopped
+            for each in tuple(self._running.values()):
+                each.stopped = output.stopped
+            return
         if isinstance(output, ActivityStop):
             running = self._running.get(output.attempt)
             if running is not None:
                 running.stop(output.reason)
             return
         context = self._running[output.attempt] = ActivityContext(output, self._put, self._robot)
+        if self._closed:  # by another thread, just now
+            return
+        context.stopped = self._stopped
         # A daemon: an activity that does not look at its context must not keep the robot from
         # shutting down.
         threading.Thread(
@@ -49,9 +64,10 @@ class ActivityThreads:
 
     def stop(self) -> None:
         """Ask all to end, and hear no more of them."""
-        for context in tuple(self._running.values()):
+        self._closed = True
+        running, self._running = self._running, {}
+        for context in tuple(running.values()):
             context.stop('the robot shuts down')
-        self._running.clear()
 
     def _run(self, job: ActivityJob, context: ActivityContext) -> None:
         ended = context.run(self._registry)

@@ -5,10 +5,11 @@ action `run_mission`, the topic `mission_events`, and the threads in which activ
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 import itertools
 from pathlib import Path
-from typing import Any, ClassVar
+import time
+from typing import Any, ClassVar, get_args
 
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.action.server import ServerGoalHandle
@@ -46,6 +47,7 @@ from swarm_consensus.runtime.mission_events import (
     MissionsResponse,
     MissionWatchCancelled,
     MissionWatchRequest,
+    StoppedNotification,
 )
 from swarm_consensus.runtime.mission_requests import WATCHES_MAX
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
@@ -55,12 +57,17 @@ EVENTS_KEY = 0
 EVENTS_DEPTH = 1000
 # A mission is asked to end again and again, each time for so long, until the log has it.
 CANCEL_S = 5.0
+# How long a shutdown waits for action servers to confirm that their goals have ended.
+LEAVE_S = 2.0
+GOALS_DIRECTORY = 'goals'
+
+_Output = ActivityJob | ActivityStop | StoppedNotification | MissionNotification
 
 
 class MissionServices(NodePart):
     """The part of the node for missions."""
 
-    outputs: ClassVar[tuple[type, ...]] = (ActivityJob, ActivityStop, MissionNotification)
+    outputs: ClassVar[tuple[type, ...]] = get_args(_Output)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -69,6 +76,7 @@ class MissionServices(NodePart):
         missions, activities = context.values['missions'], context.values['activities']
         try:
             self._register(missions, activities)
+            self._registry.check_harmless(context.config.harmless_activities)
         except RegistryError as error:
             self._actions.destroy()
             raise StartError(str(error)) from None
@@ -132,25 +140,37 @@ class MissionServices(NodePart):
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Return the code of the missions."""
+        assert self._driver is not None
+        self._actions.open(folder / GOALS_DIRECTORY, self._driver.put)
         return {'missions': self._registry}
 
     def recorded_settings(self) -> dict[str, Any]:
         """Return which code runs here."""
         return code_of(self._registry)
 
+    def leave(self, *, heard: bool) -> Callable[[], bool]:
+        """Cancel all goals; their servers would go on without this node."""
+        self._end_activities()
+        until = time.monotonic() + (LEAVE_S if heard else 0.0)
+        return lambda: not self._actions.unconfirmed() or time.monotonic() >= until
+
+    def _end_activities(self) -> None:
+        threads, self._threads = self._threads, None
+        if threads is not None:
+            threads.stop()
+        self._actions.cancel_all()
+
     def end(self) -> None:
         """End the activities, and leave the missions that are watched to others."""
         super().end()
-        if self._threads is not None:
-            self._threads.stop()
-            self._threads = None
+        self._end_activities()
         for _, future in tuple(self._goals.values()):
             future.set_result(None)
         self._goals.clear()
 
     # -- from the runtime (runtime thread) --------------------------------------------------------
 
-    def deliver(self, output: ActivityJob | ActivityStop | MissionNotification) -> None:
+    def deliver(self, output: _Output) -> None:
         """Begin or end an activity, or say how a mission stands."""
         if not isinstance(output, MissionNotification):
             threads = self._threads

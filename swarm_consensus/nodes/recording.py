@@ -12,6 +12,7 @@ from swarm_consensus.composition.swarm_paths import expanded
 from swarm_consensus.missions import Registry
 from swarm_consensus.missions.registry import named_entry
 from swarm_consensus.nodes.consensus_settings import robot_from
+from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage import Opened, Storage
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
 # again, and which activities there were. These are not run again: how they ended is recorded.
 CODES = 'mission_codes'
 ACTIVITIES = 'activity_names'
+# The newest format that the recorded robot knew. Its replay must announce the same one.
+KNOWN_FORMAT = 'known_format'
+# The settings that recordings of release 0.2 lack.
+_ADDED: Mapping[str, Any] = {KNOWN_FORMAT: 12, 'harmless_activities': []}
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
@@ -50,7 +55,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
 
 def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
     """Return the parameters as plain data."""
-    return {
+    return {KNOWN_FORMAT: NEWEST_FORMAT} | {
         name: list(value) if isinstance(value, (list, tuple)) else value
         for name, value in values.items()
     }
@@ -136,10 +141,12 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     """
     from swarm_consensus.recording.replay import OtherRelease
 
-    values = dict(begun.settings)
+    values = {**_ADDED, **begun.settings}
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:
+        known = values[KNOWN_FORMAT]
+        values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         missions = registry_from(values)
     except KeyError as error:

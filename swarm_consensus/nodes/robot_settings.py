@@ -102,4 +102,5 @@ def _registry(values: Mapping[str, Any]) -> Registry:
                 'leave it out, or run the swarm with `swarm up`'
             )
         registry.add_activity(found, name)
+    registry.check_harmless(values['harmless_activities'])
     return registry

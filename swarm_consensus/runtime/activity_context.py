@@ -42,6 +42,7 @@ class ActivityContext:
         once.
     :ivar repeated: of an earlier attempt nobody knows how far it came.
     :ivar details: what the last sign of life of an earlier attempt said; None: nothing.
+    :ivar stopped: names the stops of all robots that hold here now; '': none does.
     """
 
     def __init__(
@@ -53,6 +54,7 @@ class ActivityContext:
         self.token = job.token
         self.repeated = job.repeated
         self.details = unpack(job.beat, 'the details') if job.beat else None
+        self.stopped = ''
         self._job = job
         self._put = put
         self._stop = threading.Event()

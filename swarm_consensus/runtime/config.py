@@ -82,6 +82,7 @@ class RuntimeConfig:
     :param mission_lease_ns: silence after which another robot takes over the missions of one, and
         what was begun there counts as lost; up to two `time_period_ns` longer.
     :param mission_activities_max: activities of missions that run at this robot at once.
+    :param harmless_activities: names of those that go on during a stop.
     :param format_max: newest format that the swarm may use, so that its robots can go back to an
         older release (formats.py); 0: the newest that all know.
     :param objects: whether the robots have a map of objects together.
@@ -135,6 +136,7 @@ class RuntimeConfig:
     shared_ahead_ns: int = 60 * SECOND
     mission_lease_ns: int = 5 * SECOND
     mission_activities_max: int = 16
+    harmless_activities: tuple[str, ...] = ()
     open_membership: bool = False
     members_max: int = 256
     member_keep_ns: int = 600 * SECOND

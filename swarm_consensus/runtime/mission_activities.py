@@ -7,11 +7,10 @@ begun and what has ended is read from the state again and again: nothing hangs o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.missions import Registry
 from swarm_consensus.missions.texts import short
 from swarm_consensus.protocols.missions import (
     Activity,
@@ -19,10 +18,14 @@ from swarm_consensus.protocols.missions import (
     MissionResult,
     MissionResultStatus,
     MissionRow,
-    Missions,
 )
 from swarm_consensus.protocols.missions.activities import may_run
-from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
+from swarm_consensus.protocols.missions.activity_policy import (
+    ANY_ROBOT,
+    FLEET_STOP,
+    ROBOT_ACTIVITY,
+    Delivery,
+)
 from swarm_consensus.protocols.missions.bounds import (
     ATTEMPTS_MAX,
     MESSAGE_CHARACTERS_MAX,
@@ -30,6 +33,7 @@ from swarm_consensus.protocols.missions.bounds import (
     PAYLOAD_BYTES_MAX,
 )
 from swarm_consensus.protocols.missions.operations import (
+    PAUSE_FORMAT,
     Attempt,
     EndActivity,
     EndKind,
@@ -37,17 +41,18 @@ from swarm_consensus.protocols.missions.operations import (
     StartActivity,
 )
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.mission_events import (
     ActivityEnded,
     ActivityHeartbeat,
     ActivityJob,
     ActivityKey,
     ActivityStop,
+    StoppedNotification,
 )
 from swarm_consensus.runtime.mission_lease import MissionLease
 from swarm_consensus.runtime.mission_requests import MISSIONS
-from swarm_consensus.runtime.proposals import Proposals
 
 RETRY_NS = SECOND // 5
 # Signs of life go into the log at most so often; more often only where they are to be.
@@ -55,6 +60,7 @@ BEAT_NS = SECOND
 BEATS_A_HEARTBEAT = 3
 
 
+@dataclass(slots=True)
 class _Running:
     """
     An attempt that runs here.
@@ -65,43 +71,38 @@ class _Running:
     :ivar told: it was asked to end.
     :ivar under_way: something about it is on its way into the log.
     :ivar retry_ns: when to say again how it ended.
+    :ivar suspended: it has not ended, and no job runs for it now.
+    :ivar interrupted_by: the stop for which its job was asked to end.
     """
 
-    __slots__ = ('beat', 'beat_ns', 'end', 'key', 'retry_ns', 'told', 'under_way')
-
-    def __init__(self, key: ActivityKey) -> None:
-        self.key = key
-        self.end: EndActivity | None = None
-        self.beat: bytes | None = None
-        self.beat_ns = 0
-        self.told = False
-        self.under_way = False
-        self.retry_ns = 0
+    key: ActivityKey
+    name: str
+    end: EndActivity | None = None
+    beat: bytes | None = None
+    beat_ns: int = 0
+    told: bool = False
+    under_way: bool = False
+    retry_ns: int = 0
+    suspended: bool = True
+    interrupted_by: str = ''
 
 
 class ActivityHost:
     """
     The activities of one robot.
 
-    :param turn: gives in how long it is this robot's turn, where any robot may do something.
-    :param parallel_max: how many may run here at once.
+    A stop interrupts an attempt without ending it in the log, so it uses up no retries.
     """
 
-    def __init__(
-        self,
-        robot: str,
-        missions: Callable[[], Missions],
-        registry: Registry,
-        lease: MissionLease,
-        proposals: Proposals,
-        parallel_max: int,
-    ) -> None:
-        self._robot = robot
-        self._missions = missions
-        self._registry = registry
+    def __init__(self, core: Core, lease: MissionLease) -> None:
+        self._robot = core.config.robot
+        self._state = core.state
+        self._registry = core.missions
         self._lease = lease
-        self._proposals = proposals
-        self._parallel_max = parallel_max
+        self._proposals = core.proposals
+        self._parallel_max = core.config.mission_activities_max
+        self._harmless = core.config.harmless_activities
+        self._interlock = core.interlock
         self._running: dict[ActivityKey, _Running] = {}
         # Attempts that this robot wants to begin, and when it tries again; 0: it is under way.
         self._starting: dict[ActivityKey, int] = {}
@@ -109,7 +110,11 @@ class ActivityHost:
     @property
     def room(self) -> int:
         """Return how many more may be begun."""
-        return self._parallel_max - len(self._running) - len(self._starting)
+        return self._parallel_max - self._active - len(self._starting)
+
+    @property
+    def _active(self) -> int:
+        return sum(not each.suspended for each in self._running.values())
 
     @property
     def any(self) -> bool:
@@ -131,12 +136,37 @@ class ActivityHost:
         if self._starting:
             return True
         return bool(self._running) and any(
-            each.end is not None or each.beat is not None for each in self._running.values()
+            each.end is not None or each.beat is not None or each.suspended
+            for each in self._running.values()
         )
 
     def has(self, name: str) -> bool:
         """Return whether this robot has an activity."""
         return self._registry.activity(name) is not None
+
+    # -- stops ------------------------------------------------------------------------------------
+
+    def may_start(self, name: str, now_ns: int) -> bool:
+        """Return whether no stop keeps an activity from starting."""
+        return name in self._harmless or self._interlock.may_start(now_ns)
+
+    def moving(self) -> list[_Running]:
+        """Return the attempts whose jobs run and are not harmless."""
+        return [
+            each
+            for each in self._running.values()
+            if each.end is None and not each.suspended and each.name not in self._harmless
+        ]
+
+    def stop_changed(self, outputs: list[Output]) -> None:
+        """Interrupt the jobs when a stop begins. This needs neither the log nor the disk."""
+        stopped = self._interlock.stopped
+        if self._registry.activities:
+            outputs.append(StoppedNotification(stopped))
+        for running in self.moving() if stopped else ():
+            if not running.told:
+                running.interrupted_by = stopped
+                self._stop(running, stopped, outputs)
 
     # -- what the carrying out says ---------------------------------------------------------------
 
@@ -144,6 +174,9 @@ class ActivityHost:
         """Note how an attempt ended."""
         running = self._running.get(told.attempt)
         if running is None or running.end is not None:
+            return
+        running.suspended = bool(running.interrupted_by) and told.end is EndKind.CANCELLED
+        if running.suspended:
             return
         key = told.attempt
         end, result, kind, message = told.end, told.result, told.kind, told.message
@@ -169,15 +202,16 @@ class ActivityHost:
 
     # -- what the log says ------------------------------------------------------------------------
 
-    def look(self, row: MissionRow, now_ns: int, turn_ns: int) -> None:
+    def look(self, row: MissionRow, now_ns: int, turn_ns: int) -> bool:
         """
-        See what is to be begun for a mission.
+        Begin what is ready for a mission; returns whether a stop holds something back.
 
         :param turn_ns: when it is this robot's turn with what any robot may do.
         """
         lease = self._lease.lease
         if not lease or not self._lease.sure(now_ns):
-            return
+            return False
+        held = False
         for number, activity in row.activities.items():
             if activity.state is not ActivityState.READY:
                 continue
@@ -187,8 +221,11 @@ class ActivityHost:
             if choice == ANY_ROBOT and (not self.has(name) or now_ns < turn_ns):
                 continue
             key = ActivityKey(row.mission, row.run, number, activity.attempt, lease)
-            if key not in self._starting:
+            if not self.may_start(name, now_ns):
+                held = True
+            elif key not in self._starting:
                 self._start(key, now_ns)
+        return held
 
     def _start(self, key: ActivityKey, now_ns: int) -> None:
         self._starting[key] = 0
@@ -224,12 +261,12 @@ class ActivityHost:
             if not retry_ns or now_ns < retry_ns or not sure:
                 continue
             del self._starting[key]
-            row = self._missions().get(key.mission)
-            if row is not None:
-                # It may be begun by somebody else by now, or be ready for this robot's new lease.
-                self.look(row, now_ns, now_ns)
+            row = self._state.missions.get(key.mission)
+            # It may be begun by somebody else by now, or be ready for this robot's new lease.
+            if row is not None and self.look(row, now_ns, now_ns):
+                self._state.missions.touch(row)
         for running in tuple(self._running.values()):
-            row = self._missions().get(running.key.mission)
+            row = self._state.missions.get(running.key.mission)
             activity = None if row is None else self._mine(row, running.key)
             if activity is None:
                 self._stop(running, 'it is no longer wanted', outputs)
@@ -240,10 +277,15 @@ class ActivityHost:
                 self._stop(running, 'the mission asked it to end', outputs)
             elif not sure:
                 self._stop(running, 'this robot is cut off, and another one may do it', outputs)
+            elif running.suspended:
+                self._resume(running, activity, now_ns, outputs)
             self._tell(running, activity, now_ns)
 
     def _stop(self, running: _Running, reason: str, outputs: list[Output]) -> None:
-        if not running.told and running.end is None:
+        if running.suspended:
+            running.interrupted_by = ''
+            self.ended(ActivityEnded(running.key, EndKind.CANCELLED))
+        elif not running.told and running.end is None:
             running.told = True
             outputs.append(ActivityStop(running.key, reason))
 
@@ -289,9 +331,9 @@ class ActivityHost:
             key = ActivityKey(row.mission, row.run, number, activity.attempt, activity.lease)
             if key in self._running:
                 continue
-            running = self._running[key] = _Running(key)
-            self._starting.pop(key, None)
             name = activity.scheduled.name
+            running = self._running[key] = _Running(key, name)
+            self._starting.pop(key, None)
             if not self.has(name):
                 known = ', '.join(self._registry.activities) or 'none'
                 self.ended(
@@ -307,16 +349,27 @@ class ActivityHost:
                 running.told = True
                 self.ended(ActivityEnded(key, EndKind.CANCELLED))
                 continue
-            outputs.append(
-                ActivityJob(
-                    key,
-                    name,
-                    activity.scheduled.input,
-                    f'{row.mission}/{row.run}.{number}',
-                    activity.repeated,
-                    activity.beat,
-                )
-            )
+            self._resume(running, activity, now_ns, outputs)
+
+    def _resume(
+        self, running: _Running, activity: Activity, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Hand out the job of a suspended attempt, unless a stop or its delivery forbids that."""
+        key, stop = running.key, running.interrupted_by
+        if not self.may_start(running.name, now_ns) or self._active >= self._parallel_max:
+            return
+        running.suspended, running.told, running.interrupted_by = False, False, ''
+        if stop and activity.scheduled.delivery is Delivery.AT_MOST_ONCE:
+            text = f'interrupted ({stop}), and AT_MOST_ONCE forbids a second run'
+            outputs.append(Notice(f"mission '{key.mission}', {running.name}: {text}", warning=True))
+            end = EndKind.STOPPED if self._state.format >= PAUSE_FORMAT else EndKind.UNKNOWN
+            self.ended(ActivityEnded(key, end, kind=FLEET_STOP, message=text))
+            return
+        token = f'{key.mission}/{key.run}.{key.activity}'
+        repeated, beat = activity.repeated or bool(stop), running.beat or activity.beat
+        outputs.append(
+            ActivityJob(key, running.name, activity.scheduled.input, token, repeated, beat)
+        )
 
     def _mine(self, row: MissionRow, key: ActivityKey) -> Activity | None:
         """Return the activity of an attempt, where it still runs here."""

@@ -108,6 +108,13 @@ class ActivityHeartbeat(FeatureInput):
     details: bytes
 
 
+@value
+class OrphanGoals(FeatureInput):
+    """How many action goals may still be running although their steps have ended."""
+
+    count: int
+
+
 MissionInput = (
     MissionRequest
     | MissionsRequest
@@ -227,3 +234,10 @@ class ActivityStop(FeatureOutput):
 
     attempt: ActivityKey
     reason: str
+
+
+@value
+class StoppedNotification(FeatureOutput):
+    """Tells activities which stops hold at this robot; '': none does any more."""
+
+    stopped: str

@@ -40,8 +40,10 @@ from swarm_consensus.runtime.mission_events import (
     ActivityHeartbeat,
     ActivityKey,
     MissionInput,
+    OrphanGoals,
 )
 from swarm_consensus.runtime.mission_lease import MissionLease
+from swarm_consensus.runtime.mission_pauses import MissionPauses
 from swarm_consensus.runtime.mission_requests import MISSIONS, MissionRequests
 from swarm_consensus.runtime.mission_robots import MissionRobots
 from swarm_consensus.transport.errors import EncodeError
@@ -79,6 +81,7 @@ class MissionFeature(Feature):
     """The missions of one robot; without code of missions it only answers its users."""
 
     requests = get_args(MissionInput)
+    requests_at_boot = (OrphanGoals,)
     rounds_max = 16
 
     def __init__(self, core: Core) -> None:
@@ -93,17 +96,21 @@ class MissionFeature(Feature):
         self._log_members = core.log_members
         self._proposals = proposals
         self._lease = MissionLease(proposals, config.mission_lease_ns)
-        self._activities = ActivityHost(
-            config.robot,
-            lambda: state.missions,
-            registry,
-            self._lease,
-            proposals,
-            config.mission_activities_max,
-        )
+        self._activities = ActivityHost(core, self._lease)
+        self._pauses = MissionPauses(core, self._interpreter)
+        self._orphan_goals = 0
+        self._interlock = core.interlock
+        core.interlock.on_change = self._activities.stop_changed
+        core.interlock.busy = lambda: bool(self._orphan_goals or self._activities.moving())
         self._robots = MissionRobots(config.robot, core.searches, self._lease, proposals)
         self._requests = MissionRequests(
-            config, state, proposals, registry, core.log_members, self._interpreter
+            config,
+            state,
+            proposals,
+            registry,
+            core.log_members,
+            self._interpreter,
+            self._pauses.reason,
         )
         self._locals: dict[str, _Local] = {}
         # Missions that have to be looked at though nothing has happened to them.
@@ -124,6 +131,7 @@ class MissionFeature(Feature):
             or self._activities.waits
             or self._robots.waits
             or self._free_ns
+            or (self._interlock.stopped and self._needs_lease)
             or self._state.missions.was_touched
         ):
             return 1
@@ -141,10 +149,14 @@ class MissionFeature(Feature):
 
     # -- what comes in ----------------------------------------------------------------------------
 
-    def handle(self, request: MissionInput, now_ns: int, outputs: list[Output]) -> None:
+    def handle(
+        self, request: MissionInput | OrphanGoals, now_ns: int, outputs: list[Output]
+    ) -> None:
         """Take in what users and activities of this robot say."""
         if isinstance(request, ActivityEnded):
             self._activities.ended(request)
+        elif isinstance(request, OrphanGoals):
+            self._orphan_goals = request.count
         elif isinstance(request, ActivityHeartbeat):
             self._activities.beat(request)
         else:
@@ -176,7 +188,9 @@ class MissionFeature(Feature):
         if touched:
             self._requests.touched(touched, outputs)
             self._trail.touched(missions, touched)
-        if not self._works or not (missions.running or touched or self._locals):
+        if not self._works:
+            return
+        if not (missions.running or touched or self._locals or self._activities.any):
             return
         if self._needs_lease:
             self._lease.hold(now_ns)
@@ -193,6 +207,8 @@ class MissionFeature(Feature):
                 self._look(row, now_ns, outputs)
         self._activities.step(now_ns, outputs)
         self._robots.step(now_ns)
+        if ticked and self._interlock.stopped:
+            self._pauses.step(now_ns)
         if self._needs_lease and not self._lease.lease:
             self._lease.hold(now_ns)
 
@@ -232,10 +248,10 @@ class MissionFeature(Feature):
             self._claim(row, lease, code)
         self._robots.look(row)
         if row.activities:
-            self._activities.look(row, now_ns, turn_ns)
+            held = self._activities.look(row, now_ns, turn_ns)
             self._activities.begun(row, now_ns, outputs)
             if self._activities.wanted(row) and (
-                self._activities.room <= 0 or not self._lease.sure(now_ns)
+                held or self._activities.room <= 0 or not self._lease.sure(now_ns)
             ):
                 self._unfinished[mission] = None
 
@@ -323,6 +339,7 @@ class MissionFeature(Feature):
                 and event.robot in ('', ANY_ROBOT, self._robot)
                 and len(begun) < room
                 and self._activities.has(event.name)
+                and self._activities.may_start(event.name, now_ns)
             ):
                 begun.append(event.number)
         append = Append(

@@ -76,6 +76,7 @@ class MissionRequests:
 
     :param registry: its code.
     :param running: gives what runs a mission here, where it does.
+    :param paused: returns which stop a mission waits for, if any.
     """
 
     def __init__(
@@ -86,6 +87,7 @@ class MissionRequests:
         registry: Registry,
         log_members: LogMembers,
         running: Callable[[MissionRow], Interpreter | None],
+        paused: Callable[[MissionRow], str],
     ) -> None:
         self._config = config
         self._state = state
@@ -93,6 +95,7 @@ class MissionRequests:
         self._registry = registry
         self._log_members = log_members
         self._running = running
+        self._paused = paused
         self._watches: dict[int, str] = {}
 
     def ask(
@@ -181,6 +184,8 @@ class MissionRequests:
         seen = view(row)
         if row.status is not MissionStatus.RUNNING:
             return seen
+        if paused := self._paused(row):
+            return replace(seen, reason=paused)
         if not row.lease and self._registry.mission(row.name) is None:
             known = ', '.join(self._registry.missions) or 'none'
             reason = (

@@ -36,6 +36,7 @@ from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim
+from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActivity, EndKind, Pause
 from swarm_consensus.protocols.stop import StopNews
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
@@ -175,6 +176,10 @@ def format_of(command: AnyCommand) -> int:
     """Return the format from which on a command may be used."""
     if isinstance(command, OperationCommand):
         return command.format
+    if isinstance(command, MissionCommand):
+        asked = command.operation
+        stopped = isinstance(asked, EndActivity) and asked.end is EndKind.STOPPED
+        return PAUSE_FORMAT if stopped or isinstance(asked, Pause) else 1
     return FORMATS.get(type(command), 1)
 
 

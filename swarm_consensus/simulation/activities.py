@@ -19,6 +19,7 @@ from swarm_consensus.runtime.mission_events import (
     ActivityJob,
     ActivityKey,
     ActivityStop,
+    StoppedNotification,
 )
 from swarm_consensus.simulation.world import World
 
@@ -97,9 +98,10 @@ class VirtualActivities:
         self._world = world
         self._robot = robot
         self._registry = registry
+        self._stopped = ''
         self._running: dict[ActivityKey, VirtualActivity] = {}
 
-    def hear(self, output: ActivityJob | ActivityStop) -> None:
+    def hear(self, output: ActivityJob | ActivityStop | StoppedNotification) -> None:
         """Begin an activity, or ask one to end, once the step that says so is over."""
         self._world.at(self._world.now_ns, lambda: self._carry_out(output))
 
@@ -108,10 +110,16 @@ class VirtualActivities:
         for activity in self._running.values():
             activity.gone = True
         self._running.clear()
+        self._stopped = ''
 
-    def _carry_out(self, output: ActivityJob | ActivityStop) -> None:
+    def _carry_out(self, output: ActivityJob | ActivityStop | StoppedNotification) -> None:
         for key in [key for key, each in self._running.items() if each.gone]:
             del self._running[key]
+        if isinstance(output, StoppedNotification):
+            self._stopped = output.stopped
+            for each in tuple(self._running.values()):
+                each.stopped = output.stopped
+            return
         if isinstance(output, ActivityStop):
             running = self._running.get(output.attempt)
             if running is not None:
@@ -119,4 +127,5 @@ class VirtualActivities:
             return
         activity = VirtualActivity(self._world, self._robot, output, self._registry)
         self._running[output.attempt] = activity
+        activity.stopped = self._stopped
         activity.begin()

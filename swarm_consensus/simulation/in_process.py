@@ -15,7 +15,7 @@ from typing import Protocol
 from swarm_consensus.missions import Registry
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Output, StatusReport
-from swarm_consensus.runtime.mission_events import ActivityJob, ActivityStop
+from swarm_consensus.runtime.mission_events import ActivityJob, ActivityStop, StoppedNotification
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
@@ -178,7 +178,7 @@ class InProcessSwarm:
     def _hear(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, StatusReport):
             self._statuses[robot] = output
-        elif isinstance(output, ActivityJob | ActivityStop):
+        elif isinstance(output, ActivityJob | ActivityStop | StoppedNotification):
             self._activities[robot].hear(output)
         for listener in self._listeners:
             listener(now_ns, robot, output)

@@ -61,6 +61,16 @@ class Probe:
         return self._state.of(StopReleases).ended
 
     @property
+    def missions(self) -> int:
+        """Return how many missions are running."""
+        return len(self._state.missions.running)
+
+    def has_ended(self, mission: str) -> bool:
+        """Return whether the robot has applied the end of a mission."""
+        row = self._state.missions.get(mission)
+        return row is not None and row.status.closed
+
+    @property
     def lost(self) -> bool:
         """Return whether this robot lost its log, and no membership has dealt with that yet."""
         return bool(self._raft._lost)

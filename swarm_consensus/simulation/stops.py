@@ -3,7 +3,8 @@ One seed, one run: robots that drive are stopped and released while they crash, 
 off. Who is said to be at rest is at rest, and a stop ends only by a release that people have asked
 for and that is committed, or that a person has given at that one robot.
 
-Each robot has a body that needs time to stop, and the gate that runs in velocity_gate.
+Each robot has a body that needs time to stop, and the gate that runs in velocity_gate. Missions
+run action steps meanwhile: no goal starts during a stop, and none outlives its mission.
 """
 
 from __future__ import annotations
@@ -13,11 +14,18 @@ from functools import partial
 from random import Random
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.protocols.missions.operations import Cancel
 from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.protocols.stop import Motion, Stop, VelocityGate
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import NameTaken, Output
+from swarm_consensus.runtime.mission_events import (
+    ActivityJob,
+    ActivityStop,
+    MissionRequest,
+    UserOperation,
+)
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.stop_events import (
     GateUpdate,
@@ -35,6 +43,7 @@ from swarm_consensus.simulation.nemesis.radio import Clogs, Cuts, Gaps, Weather
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
+from swarm_consensus.simulation.stop_missions import CANCEL_NS, ActionServer, random_trip, registry
 from swarm_consensus.simulation.world import World
 
 TROUBLES: tuple[type[Trouble], ...] = (Weather, Cuts, Gaps, Clogs, Stalls, Crashes, Blackouts)
@@ -55,6 +64,7 @@ class Report:
 
     :param at_rest: robots that were said to be at rest, over all answers.
     :param unheard: robots that were said not to be heard.
+    :param goals: action goals that missions started.
     """
 
     robots: int
@@ -63,6 +73,7 @@ class Report:
     at_rest: int
     unheard: int
     boots: int
+    goals: int
 
 
 class Body:
@@ -113,7 +124,9 @@ class StopStorm(Observer):
         self._released_alone: dict[str, set[Stop]] = {robot: set() for robot in robots}
         self._committed: dict[str, tuple[int, int]] = {}
         self._probes: dict[str, Probe] = {}
-        self.world = World(seed, configs, listener=self._hear, observer=self)
+        self._servers = {robot: ActionServer() for robot in robots}
+        self._missions: list[str] = []
+        self.world = World(seed, configs, listener=self._hear, observer=self, missions=registry)
         for robot in robots:
             self.world.skew(robot, random.randint(900, 1100))
         self._bodies = {robot: Body(random.choice((0.4, 1.0, 5.0))) for robot in robots}
@@ -133,6 +146,7 @@ class StopStorm(Observer):
     ) -> None:
         """Note that a robot knows what its disk has, and that nobody has released it alone."""
         self._probes[robot] = Probe(runtime)
+        self._servers[robot].boot()
         self._known[robot] = set(self._kept[robot])
         self._released_alone[robot] = set()
 
@@ -149,7 +163,11 @@ class StopStorm(Observer):
             self._known[robot].update(output.stops)
             self._bodies[robot].gate.obey(output.order, now_ns // MILLISECOND)
             if not output.order.held:
-                self._check_released(robot)
+                self._check_released(robot, 'goes on')
+        elif isinstance(output, ActivityJob | ActivityStop):
+            if isinstance(output, ActivityJob):
+                self._check_released(robot, 'starts a goal')
+            self._servers[robot].deliver(output, now_ns)
         elif isinstance(output, NameTaken):
             # Its own late frames, held back by a link. Somebody starts it again.
             self.world.at(now_ns + SECOND, lambda: self._restart(robot))
@@ -160,6 +178,8 @@ class StopStorm(Observer):
                 if each.motion is Motion.AT_REST and speed > REST:
                     text = f'{robot} says that {each.robot} is at rest, which moves at {speed} m/s'
                     raise InvariantBroken('stops', text)
+                if each.motion is Motion.AT_REST and self._servers[each.robot].goals:
+                    raise InvariantBroken('stops', f'{each.robot} is called at rest with a goal')
         elif isinstance(output, ReleaseResponse) and output.key not in self._alone_keys:
             released = () if output.outcome is None else output.outcome.stops
             for stop in released if output.status is Status.DECIDED else ():
@@ -172,20 +192,21 @@ class StopStorm(Observer):
             self.world.crash(robot)
         self.world.start(robot)
 
-    def _check_released(self, robot: str) -> None:
+    def _check_released(self, robot: str, does: str) -> None:
         alone = self._released_alone[robot]
         for stop in self._known[robot]:
             # Of the stops that were called at a robot, the last stands for all.
             if stop.order <= self._committed.get(stop.robot, NONE):
                 continue
             if not any(r.robot == stop.robot and r.order >= stop.order for r in alone):
-                raise InvariantBroken('stops', f'{robot} goes on, and {stop.name} still holds')
+                raise InvariantBroken('stops', f'{robot} {does}, and {stop.name} still holds')
 
     def _frame(self) -> None:
         """Let all bodies move, and their gates report."""
         world = self.world
         for robot, body in self._bodies.items():
             body.move(world.now_ns)
+            self._run_goals(robot)
             runtime = world.runtime(robot)
             if runtime is not None:
                 fleet = runtime.feature(StopFeature).fleet
@@ -195,6 +216,18 @@ class StopStorm(Observer):
             motion = body.gate.motion(world.now_ns // MILLISECOND)
             world.put(robot, GateUpdate(order.incarnation, order.hold, motion, SECOND))
         world.at(world.now_ns + FRAME_NS, self._frame)
+
+    def _run_goals(self, robot: str) -> None:
+        world, server = self.world, self._servers[robot]
+        node_runs = world.up(robot) and not world.stalled(robot)
+        inputs = server.advance(world.now_ns, node_runs)
+        for goal in server.goals.values() if node_runs else ():
+            mission = goal.job.attempt.mission
+            ending = goal.ends_ns <= world.now_ns + CANCEL_NS
+            if not ending and self._probes[robot].has_ended(mission):
+                raise InvariantBroken('stops', f'a goal of {robot} outlives its mission {mission}')
+        for item in inputs:
+            world.put(robot, item)
 
     # -- people -----------------------------------------------------------------------------------
 
@@ -224,10 +257,23 @@ class StopStorm(Observer):
         self._counts['releases'] += 1
         self.world.put(robot, ReleaseRequest(self._key, stops, '', 2 * SECOND, alone))
 
+    def _change_mission(self, robot: str, operation: UserOperation) -> None:
+        self._key += 1
+        self.world.put(robot, MissionRequest(self._key, operation, '', 2 * SECOND))
+
+    def _begin_mission(self, robot: str) -> None:
+        self._missions.append(f'trip_{len(self._missions)}')
+        trip = random_trip(self._missions[-1], self.world.robots, self._random)
+        self._change_mission(robot, trip)
+
     def _act(self) -> None:
         """Let somebody do something at one robot."""
         random = self._random
         robot = random.choice(self.world.robots)
+        if random.random() < 0.25:
+            self._begin_mission(robot)
+        elif random.random() < 0.15:
+            self._change_mission(robot, Cancel(random.choice(self._missions), 'enough'))
         what = random.randrange(10)
         if what < 3:
             self._ask(robot, stop=True, timeout_ns=random.choice((0, SECOND, 3 * SECOND)))
@@ -255,7 +301,10 @@ class StopStorm(Observer):
         world, random = self.world, self._random
         # Until all robots know that all know what a stop is.
         self._until('all may move', lambda: all(b.speed > 0 for b in self._bodies.values()))
-        world.run(world.now_ns + 7 * SECOND)
+        world.run(world.now_ns + 6 * SECOND)
+        for robot in world.robots:
+            self._begin_mission(robot)
+        world.run(world.now_ns + SECOND)
         until_ns = world.now_ns + TROUBLED_NS
         while world.now_ns < until_ns:
             if self._troubles and random.random() < 0.6:
@@ -279,12 +328,17 @@ class StopStorm(Observer):
         world.run(world.now_ns + 2 * SECOND)
         self._release(world.robots[-1])
         self._until('all go on', lambda: all(b.speed > 0 for b in self._bodies.values()))
+        for mission in self._missions:
+            self._change_mission(world.robots[0], Cancel(mission, 'enough'))
+        self._until('all missions end', lambda: not any(p.missions for p in self._probes.values()))
+        self._until('all goals end', lambda: not any(s.goals for s in self._servers.values()))
         told = [each for answer in self._answers.values() for each in answer.robots]
         return Report(
             robots=len(world.robots),
             at_rest=sum(each.motion is Motion.AT_REST for each in told),
             unheard=sum(each.motion is None for each in told),
             boots=sum(world.boots(robot) for robot in world.robots),
+            goals=sum(server.started for server in self._servers.values()),
             **self._counts,
         )
 

@@ -224,3 +224,25 @@ def test_goals_that_cannot_be_are_refused_with_the_reason(works):
             assert reason in report.reason
 
     run(works, go)
+
+
+def test_a_goal_is_cancelled_at_a_stop_after_a_crash_and_at_shutdown(works):
+    """Each time before the next goal starts."""
+    ran = ('begun', 'cancelled')
+
+    async def go():
+        async with SwarmClient.connect(ROBOT) as client:
+            await works.begin(client, 'm', 'well', takes=10 * WAIT_S, retry={'attempts_max': 20})
+            await works.until('m', 'begun')
+            stop = await client.fleet.stop(timeout=0.1)
+            await works.until('m', *ran)
+            await client.fleet.release(stop.stops, timeout=30.0)
+        await works.until('m', *ran, 'begun')
+        works.robots.kill([ROBOT])
+        works.robots.start(ROBOT)
+        await works.until('m', *ran, *ran, 'begun')
+        assert works.robots[ROBOT].interrupt() == 0
+        await works.until('m', *ran, *ran, *ran)
+
+    asyncio.run(go())
+    assert 'Traceback' not in works.robots[ROBOT].output

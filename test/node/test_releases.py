@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 
 from swarm_testing.log_checks import check_logs
+from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
-from swarm_testing.released import FIRST_RELEASE, sources_of
+from swarm_testing.released import FIRST_RELEASE, SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
+from swarm_consensus.cli.main import main
+from swarm_consensus.client import SwarmClient
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 
 
@@ -63,3 +67,26 @@ def test_robots_are_updated_one_by_one_and_go_back(processes, repository, tmp_pa
             f'7 robots of 3 stopped and started with another release: {len(load.acknowledged)} '
             f'proposals acknowledged, none lost; longest pause {max(pauses):.2f} s'
         )
+
+
+def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, repository, tmp_path):
+    second = sources_of(SECOND_RELEASE, repository, tmp_path / 'second')
+    swarm = RobotProcesses(processes, 2, {'record': str(tmp_path / 'records')})
+    swarm.start('robot_1')
+    swarm.start('robot_2', environment=second)
+    for robot in swarm.names:
+        swarm[robot].wait_for_output('all robots know format 12')
+
+    async def stop_and_release():
+        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
+            stop = await client.fleet.stop(timeout=0.1)
+            swarm['robot_2'].wait_for_output('this robot stops')
+            await client.fleet.release(stop.stops, timeout=30.0)
+
+    asyncio.run(stop_and_release())
+    swarm['robot_2'].wait_for_output('was released')
+    assert swarm['robot_2'].interrupt() == 0
+    (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
+    assert main(['replay', str(recording)]) == 0
+    swarm.start('robot_2')
+    swarm['robot_2'].wait_for_output(f'all robots know format {NEWEST_FORMAT}')

@@ -6,8 +6,12 @@ Everything comes from the seed.
 
 from __future__ import annotations
 
+import pytest
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.runtime.goal_journal import GoalJournal
+from swarm_consensus.runtime.mission_activities import ActivityHost
+from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.stops import StopStorm
 
 
@@ -15,3 +19,19 @@ from swarm_consensus.simulation.stops import StopStorm
 def test_nobody_is_said_to_be_at_rest_who_moves_and_only_releases_end_a_stop(seed: int) -> None:
     report = StopStorm(seed).run()
     assert report.stops > 0 and report.at_rest > 0
+    assert report.goals > 0
+
+
+@pytest.mark.parametrize(
+    ('owner', 'method', 'mistake', 'finding'),
+    [
+        (ActivityHost, 'may_start', lambda *_: True, 'starts a goal'),
+        (ActivityHost, 'moving', lambda _: [], 'at rest with a goal'),
+        (GoalJournal, 'orphans', lambda _: {}, 'outlives its mission|not at rest in time'),
+    ],
+)
+def test_a_mistake_with_goals_is_found(monkeypatch, owner, method, mistake, finding) -> None:
+    monkeypatch.setattr(owner, method, mistake)
+    with pytest.raises(InvariantBroken, match=finding):
+        for seed in range(30):
+            StopStorm(seed).run()

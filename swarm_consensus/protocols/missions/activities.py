@@ -196,6 +196,7 @@ class Activities:
             self._lost(row, activity, wait=True)
         else:
             final = self._was_last(activity) or asked.kind in activity.scheduled.retry.final_kinds
+            final = final or asked.end is EndKind.STOPPED
             record(
                 row, ActivityFailed(number, activity.attempt, asked.kind, asked.message, final)
             )

@@ -23,6 +23,8 @@ ANY_ROBOT = '*'
 # error with which it ends where the robot is taken off duty.
 ROBOT_ACTIVITY = 'swarm_consensus.robot'
 OFF_DUTY = 'OffDuty'
+# Kind of the error of an AT_MOST_ONCE activity that a stop has interrupted.
+FLEET_STOP = 'FleetStop'
 
 
 class Delivery(IntEnum):

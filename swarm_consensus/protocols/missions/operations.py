@@ -106,12 +106,14 @@ class EndKind(IntEnum):
     How an attempt ended; the numbers are in the log.
 
     UNKNOWN: the robot that ran it is there, and does not know how far it came.
+    STOPPED: a stop interrupted it, and it must not run again; from PAUSE_FORMAT on.
     """
 
     COMPLETED = 1
     FAILED = 2
     CANCELLED = 3
     UNKNOWN = 4
+    STOPPED = 5
 
 
 @value

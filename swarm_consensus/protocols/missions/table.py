@@ -38,6 +38,7 @@ from swarm_consensus.protocols.missions.events import (
     event_bytes,
 )
 from swarm_consensus.protocols.missions.operations import (
+    PAUSE_MS,
     Append,
     Begin,
     Cancel,
@@ -49,6 +50,7 @@ from swarm_consensus.protocols.missions.operations import (
     MissionResult,
     MissionResultStatus,
     Operation,
+    Pause,
     Signal,
     StartActivity,
 )
@@ -160,7 +162,7 @@ class Missions:
     def _change(
         self,
         row: MissionRow,
-        operation: Append | Claim | Signal | Cancel | Halt,
+        operation: Append | Claim | Signal | Cancel | Halt | Pause,
         alive: Alive,
     ) -> MissionResultStatus:
         if isinstance(operation, Append):
@@ -169,6 +171,10 @@ class Missions:
             return self._claim(row, operation, alive)
         if isinstance(operation, Halt):
             return self._halt(row, operation)
+        if isinstance(operation, Pause):
+            for number in operation.numbers if operation.run == row.run else ():
+                self.timers.arm(row.mission, TimerKind.PAUSE, number, PAUSE_MS)
+            return _DONE
         if isinstance(operation, Cancel):
             if not row.cancel_asked:
                 self.ask_to_end(row, operation.reason)
@@ -318,10 +324,11 @@ class Missions:
 
     def elapse(self, time_ms: int, alive: Alive) -> None:
         """Let committed time be so late, and do what is due; leases may have ended by it."""
+        self.timers.postpone_paused(time_ms - self.time_ms)
         self.time_ms = time_ms
         for mission, what, number in self.timers.elapse(time_ms):
             row = self._open.get(mission)
-            if row is None:
+            if row is None or what == TimerKind.PAUSE:
                 continue
             if what == TimerKind.TIMER:
                 self.record(row, TimerFired(number))

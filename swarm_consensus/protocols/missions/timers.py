@@ -25,6 +25,7 @@ class TimerKind(IntEnum):
     START_TO_CLOSE = 3
     HEARTBEAT = 4
     RETRY = 5
+    PAUSE = 6  # while it is set, the other timers of the same command stand still
 
 
 _KINDS = frozenset(map(int, TimerKind))
@@ -71,6 +72,20 @@ class Timers:
         """Remove the timers of a mission."""
         for what, number in self._set.pop(mission, ()):
             self._fresh.pop((mission, what, number), None)
+
+    def numbers(self, mission: str) -> set[int]:
+        """Return the commands of a mission that wait for a time."""
+        return {number for what, number in self._set.get(mission, ()) if what != TimerKind.PAUSE}
+
+    def postpone_paused(self, elapsed_ms: int) -> None:
+        """Move the deadlines of paused timers; call it before `elapse`."""
+        for mission, timers in self._set.items():
+            for (what, number), (duration_ms, deadline_ms) in timers.items():
+                paused = what != TimerKind.PAUSE and (TimerKind.PAUSE, number) in timers
+                if paused and deadline_ms != _NOT_BEGUN:
+                    later_ms = min(deadline_ms + elapsed_ms, _INTEGER_MAX)
+                    timers[what, number] = duration_ms, later_ms
+                    heappush(self._queue, (later_ms, (mission, what, number)))
 
     def elapse(self, time_ms: int) -> list[Key]:
         """

@@ -11,6 +11,8 @@ import pytest
 
 # The first release, whose formats on the wire and on disk are format 1.
 FIRST_RELEASE = '6c2e354'
+# Format 12.
+SECOND_RELEASE = '84d5733'
 
 
 def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:

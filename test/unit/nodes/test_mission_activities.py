@@ -19,6 +19,7 @@ from swarm_consensus.runtime.mission_events import (
     ActivityJob,
     ActivityKey,
     ActivityStop,
+    StoppedNotification,
 )
 
 mission_activities = pytest.importorskip('swarm_consensus.nodes.mission_activities')
@@ -128,3 +129,11 @@ def test_after_the_end_of_the_robot_nothing_more_is_told() -> None:
     going.set()
     assert done.wait(WAIT_S)
     assert threads.told.empty()
+
+
+def test_an_activity_sees_the_stop() -> None:
+    robot = Threads(lambda context, given: context.stopped)
+    for stopped in ('stopped: robot_1:1#1', ''):
+        robot.threads.deliver(StoppedNotification(stopped))
+        robot.begin()
+        assert json.loads(robot.next().result) == stopped
