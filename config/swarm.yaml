@@ -83,6 +83,8 @@ topics:
   #stop_state: stop_state
   # Topic. Whether this robot is at rest.
   #gate_state: gate_state
+  # Topic. Why velocity_gate holds this robot by its own decision.
+  #gate_hold: gate_hold
   # Topic. Velocities for the base, from velocity_gate.
   #cmd_vel: cmd_vel
   # Topic. Velocities of the controller, to velocity_gate.
@@ -349,6 +351,9 @@ consensus:
   # How many past changes a late subscriber of `key_events` gets, and how far a slow one may fall
   # behind. 0: no such topic. Between 0 and 10000 messages.
   #key_events_depth: 1000
+  # All robots stop when `stop_button` of this robot is silent for longer. 0: it may be silent.
+  # Between 0 and 60 s.
+  #stop_button_timeout: 0.0
   # Time between two comparisons of the shared state with the other robots. Up to 8 times as long
   # while nothing changes. Between 0.02 and 3600 s.
   #shared_digest_period: 0.5
@@ -735,13 +740,14 @@ velocity_gate:
   #enabled: false
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
-  # Type of the velocities. `auto`: as Nav2 has it, `twist` on Jazzy and `twist_stamped` from Kilted
-  # on. One of auto, twist, twist_stamped.
+  # Type of the velocities for the base. `auto`: the type that the base subscribes to. The input
+  # always follows its publishers. One of auto, twist, twist_stamped.
   #message: auto
   # A robot stops when its `consensus_node` is silent, or has heard no majority, for longer. 0: it
   # may go on alone. Between 0 and 60 s.
   #silence: 1.0
-  # A robot that is slower by its odometry is at rest. Between 0 and 1 m/s.
+  # A robot that is slower by both the twist and the pose of its odometry is at rest. Between 0 and
+  # 1 m/s.
   #linear_at_rest: 0.01
   # Likewise, turning. Between 0 and 1 rad/s.
   #angular_at_rest: 0.02

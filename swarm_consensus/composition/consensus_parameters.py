@@ -320,6 +320,15 @@ CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
         minimum=0,
         maximum=10_000,
     ),
+    Parameter(
+        'stop_button_timeout',
+        0.0,
+        'All robots stop when `stop_button` of this robot is silent for longer. 0: it may be '
+        'silent.',
+        's',
+        minimum=0.0,
+        maximum=60.0,
+    ),
     *SHARED_PARAMETERS,
     Parameter(
         'record',

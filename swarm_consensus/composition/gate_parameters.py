@@ -21,8 +21,8 @@ VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'message',
         'auto',
-        'Type of the velocities. `auto`: as Nav2 has it, `twist` on Jazzy and `twist_stamped` from '
-        'Kilted on.',
+        'Type of the velocities for the base. `auto`: the type that the base subscribes to. The '
+        'input always follows its publishers.',
         choices=('auto', 'twist', 'twist_stamped'),
     ),
     Parameter(
@@ -37,7 +37,7 @@ VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'linear_at_rest',
         0.01,
-        'A robot that is slower by its odometry is at rest.',
+        'A robot that is slower by both the twist and the pose of its odometry is at rest.',
         'm/s',
         minimum=0.0,
         maximum=1.0,

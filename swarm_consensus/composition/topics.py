@@ -153,6 +153,15 @@ TOPICS: tuple[Name, ...] = (
         overridable=True,
     ),
     Name(
+        'gate_hold',
+        'gate_hold',
+        Kind.TOPIC,
+        'std_msgs/msg/String',
+        ((CONSENSUS_NODE, End.SUBSCRIPTION), (VELOCITY_GATE, End.PUBLISHER)),
+        'Why velocity_gate holds this robot by its own decision.',
+        overridable=True,
+    ),
+    Name(
         'cmd_vel',
         'cmd_vel',
         Kind.TOPIC,
