@@ -3,7 +3,7 @@ The way between an event loop and a client that lives in a thread: all of rclpy 
 
 The event loop only gets finished values. It asks by itself what was asked in the thread before,
 which saves a change of threads. The thread and its ROS context are the client's own, so a program
-may use rclpy otherwise as it likes.
+may use rclpy otherwise as it likes. If the thread fails, all calls and iterators fail at once.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
+import logging
 import threading
 from typing import Any, Generic, TypeVar
 
@@ -41,9 +42,15 @@ class Bridge:
         self._options = (node_name, list(ros_arguments), make_client)
         self._thread: _ClientThread | None = None
         self._inboxes: set[_Inbox[Any]] = set()
+        self._waiters: set[asyncio.Future[Any]] = set()
         self._returns: _Returns | None = None
         # What was answered before, so that all that it needs of ROS is there.
         self._known: set[object] = set()
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the thread runs."""
+        return self._thread is not None and self._thread.failure is None
 
     async def open(self) -> None:
         """
@@ -55,7 +62,22 @@ class Bridge:
             raise RuntimeError('this client is in use; make another one')
         self._returns = _Returns(asyncio.get_running_loop())
         self._known.clear()
-        self._thread = await asyncio.to_thread(_ClientThread, *self._options)
+        opening = asyncio.get_running_loop().run_in_executor(
+            None, _ClientThread, *self._options, self.in_loop(self._fail_all)
+        )
+        try:
+            self._thread = await asyncio.shield(opening)
+        except asyncio.CancelledError:
+            # The thread starts all the same, and must not be left behind.
+            self._thread = await opening
+            await self.close()
+            raise
+
+    def _fail_all(self, cause: BaseException) -> None:
+        for waiter in self._waiters:
+            _refuse(waiter, _thread_error(cause))
+        for inbox in self._inboxes:
+            inbox.end(_thread_error(cause))
 
     async def close(self) -> None:
         """End what is under way, and the thread; harmless when repeated."""
@@ -66,7 +88,12 @@ class Bridge:
             # A cancelled program must not leave the thread behind. So this begins now, and not as a
             # task, which could be cancelled before it begins.
             closing = asyncio.get_running_loop().run_in_executor(None, thread.close)
-            await asyncio.shield(closing)
+            try:
+                await asyncio.shield(closing)
+            finally:
+                # The thread may have ended before it began these calls.
+                for waiter in self._waiters:
+                    _refuse(waiter, ClientClosedError('the client was closed'))
 
     def in_loop(self, callback: Callable[..., object]) -> Callable[..., None]:
         """Return what has a function called in the event loop, from any thread."""
@@ -109,11 +136,14 @@ class Bridge:
             begin(thread.client)
         else:
             thread.run(begin, failed)
+        self._waiters.add(waiter)
         try:
             answer = await waiter
         except asyncio.CancelledError:
             thread.run(give_up, lambda _: None)
             raise
+        finally:
+            self._waiters.discard(waiter)
         if service is not None:
             self._known.add(service)
         return answer
@@ -129,14 +159,15 @@ class Bridge:
         inbox: _Inbox[T] = _Inbox()
         self._inboxes.add(inbox)
         begun: list[Stream[T]] = []
+        failed = self.in_loop(inbox.end)
 
         def begin(client: Any) -> None:
             stream = start(client)
             begun.append(stream)
             inbox.newest_only = stream.newest_only
-            stream.forward(lambda value: _in_loop(loop, inbox.put, value))
+            stream.forward(lambda value: _in_loop(loop, inbox.put, value), failed)
 
-        thread.run(begin, lambda error: _in_loop(loop, inbox.end, error))
+        thread.run(begin, failed)
 
         def end(_: Any) -> None:
             for stream in begun:
@@ -156,6 +187,8 @@ class Bridge:
     def _running(self) -> _ClientThread:
         if self._thread is None:
             raise ClientClosedError('the client is not open; use it inside its `async with`')
+        if self._thread.failure is not None:
+            raise _thread_error(self._thread.failure)
         return self._thread
 
 
@@ -224,6 +257,9 @@ class _ClientThread:
     A ROS context with one node, spinning in a thread, and the client on it.
 
     Made and closed outside the event loop, since both block for a moment.
+
+    :param died: called in the thread with the error that ends it.
+    :ivar failure: that error; None while there is none.
     """
 
     def __init__(
@@ -231,7 +267,10 @@ class _ClientThread:
         node_name: str,
         ros_arguments: Sequence[str],
         make_client: Callable[[Node], Any],
+        died: Callable[[BaseException], object],
     ) -> None:
+        self._died = died
+        self.failure: BaseException | None = None
         self._context = make_context()
         try:
             self._node = Node(
@@ -255,8 +294,15 @@ class _ClientThread:
         self._thread.start()
 
     def _spin(self) -> None:
-        while not self._stopping and self._context.ok():
-            self._executor.spin_once(timeout_sec=SPIN_PERIOD)
+        try:
+            while not self._stopping:
+                if not self._context.ok():
+                    raise RuntimeError('its ROS context was shut down')
+                self._executor.spin_once(timeout_sec=SPIN_PERIOD)
+        except BaseException as error:
+            self.failure = error
+            self._died(error)
+            logging.getLogger(__name__).exception('the thread of the client has failed')
 
     def run(
         self, work: Callable[[Any], object], failed: Callable[[Exception], object]
@@ -270,7 +316,7 @@ class _ClientThread:
                 failed(error)
 
         with self._lock:
-            if not self._stopping:
+            if not self._stopping and self.failure is None:
                 self._tasks.create(self._executor, attempt)
 
     def close(self) -> None:
@@ -284,6 +330,12 @@ class _ClientThread:
         self._executor.shutdown()
         destroy_last_node(self._node)
         self._context.try_shutdown()
+
+
+def _thread_error(cause: BaseException) -> ClientClosedError:
+    error = ClientClosedError(f'the thread of the client has failed: {cause!r}; make a new client')
+    error.__cause__ = cause
+    return error
 
 
 def _in_loop(loop: asyncio.AbstractEventLoop, call: Callable[..., object], *values: Any) -> None:

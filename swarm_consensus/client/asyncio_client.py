@@ -58,6 +58,11 @@ class AsyncioSwarmClient(
         )
         super().__init__(bridge, lambda client: client)
 
+    @property
+    def is_open(self) -> bool:
+        """Whether it takes calls: it was entered, is not closed, and its thread has not failed."""
+        return self._bridge.is_open
+
     async def __aenter__(self) -> AsyncioSwarmClient:
         await self._bridge.open()
         try:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable
+import logging
 import threading
 import time
 from typing import Any, Generic, TypeVar
@@ -133,6 +134,17 @@ class Call(ABC, Generic[T]):
             raise error
 
         self.finish(make)
+
+    def attempt(self, step: Callable[..., object], *arguments: Any) -> None:
+        """Run a step of this call. An error fails the call, and does not reach the executor."""
+        try:
+            step(*arguments)
+        except Exception as error:
+            if self.ended:
+                logging.getLogger(__name__).exception('error after the end of a call')
+            else:
+                # Failing drops what is pending, which may raise too.
+                self.attempt(self.fail, error)
 
     def heard(self, again_in: float) -> None:
         """Take note that the robot has the request; ask again only after `again_in` s."""
@@ -269,11 +281,11 @@ class GoalCall(Call[T]):
         self._cancel()
         on_feedback = None if self._feedback is None else self._on_feedback
         sent = self._client.send_goal_async(self._goal(left), on_feedback)
-        sent.add_done_callback(self._accepted)
+        sent.add_done_callback(lambda done: self.attempt(self._accepted, done))
 
     def _on_feedback(self, message: Any) -> None:
         if not self.ended and self._feedback is not None:
-            self._feedback(message.feedback)
+            self.attempt(self._feedback, message.feedback)
 
     def _accepted(self, sent: Future) -> None:
         handle = sent.result()
@@ -343,7 +355,7 @@ class LastingGoalCall(GoalCall[T]):
         if handle is None:
             on_feedback = None if self._feedback is None else self._on_feedback
             sent = self._client.send_goal_async(self._goal(left), on_feedback)
-            sent.add_done_callback(self._accepted)
+            sent.add_done_callback(lambda done: self.attempt(self._accepted, done))
         else:
             self._renew = min(2 * self._renew, RENEW_LASTING_S)
             self._await_result(handle)

@@ -28,7 +28,7 @@ from swarm_consensus.client.given import maker
 from swarm_consensus.client.loops import NodeLoop
 from swarm_consensus.client.open_calls import Calls
 from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.robot_topics import RobotTopics
+from swarm_consensus.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.client.vendors import foreign
 from swarm_consensus.client.watches import Stream, Watch
 from swarm_consensus.msg import SwarmStatus
@@ -376,7 +376,8 @@ class RobotConnection:
             watch.close()
 
         stream: Stream[T] = Stream(end, newest_only=newest_only, node=self.node)
-        watch = begin(stream.push, self.group)
+        with errors_to(stream.fail):
+            watch = begin(stream.push, self.group)
         self._watches.add(stream)
         return stream
 

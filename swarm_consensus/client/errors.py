@@ -18,7 +18,7 @@ class RobotNotFoundError(SwarmClientError):
 
 
 class ClientClosedError(SwarmClientError):
-    """The client was closed while the request was under way, or before it was made."""
+    """The client was closed, or its thread has failed, before the request was answered."""
 
 
 class OverrunError(SwarmClientError):

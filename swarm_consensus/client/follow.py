@@ -16,7 +16,7 @@ from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.client.connection import RobotConnection
 from swarm_consensus.client.errors import RobotNotFoundError
-from swarm_consensus.client.loops import Deadline, Loop
+from swarm_consensus.client.loops import Deadline, Job, Loop
 from swarm_consensus.client.watches import Stream, Watch
 from swarm_consensus.msg import SwarmStatus
 
@@ -155,8 +155,10 @@ def followed(
     :param wanted: whether to pass a state on.
     :param rules: of the `Follower`.
     """
+    reading: Job[None]
 
     def begin(push: Callable[[T], None], group: CallbackGroup) -> Watch:
+        nonlocal reading
         follower: Follower[T] = Follower(push, **rules)
         known = connection.known(convert, f'a message on {topic}')
 
@@ -188,5 +190,12 @@ def followed(
 
         return connection.watch(stop)
 
+    def ended(job: Job[None]) -> None:
+        error = job.exception()
+        if isinstance(error, Exception) and not stream.closed:
+            stream.fail(error)
+
     connection.check_open()
-    return connection.stream(begin)
+    stream = connection.stream(begin)
+    reading.add_done_callback(ended)
+    return stream

@@ -23,6 +23,7 @@ from rclpy.task import Future
 from swarm_consensus.client.calls import TICK_S
 from swarm_consensus.client.connection import RobotConnection
 from swarm_consensus.client.errors import RobotNotFoundError
+from swarm_consensus.client.robot_topics import guarded
 from swarm_consensus.client.values import Decision, Reading
 from swarm_consensus.client.watches import Watch
 from swarm_consensus.decision.types import Level, Status
@@ -310,7 +311,7 @@ def watch_chosen(
             for decision in looked():
                 callback(decision)
 
-        receive, look = receive_plain, look_plain
+        receive, look = receive_plain, guarded(look_plain)
 
     # What the robot answers comes in the group of the client, and `callback` has one of its own.
     timer = node.create_timer(

@@ -97,7 +97,7 @@ class Calls:
                 self._timer.reset()
         call.future.node = self._node
         call.future.add_done_callback(lambda _: self._ended(call))
-        call.advance(time.monotonic())
+        call.attempt(call.advance, time.monotonic())
         return call.future
 
     def pause(self, seconds: float) -> PollingFuture[None]:
@@ -117,7 +117,7 @@ class Calls:
                 self._ticking = False
         now = time.monotonic()
         for call in calls:
-            call.advance(now)
+            call.attempt(call.advance, now)
 
     def _ended(self, call: Call[Any]) -> None:
         with self._lock:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import wraps
 import threading
 from typing import Any
 
@@ -13,6 +16,35 @@ from rclpy.subscription import Subscription
 
 from swarm_consensus.client.failover import Robots
 from swarm_consensus.client.watches import NO_EVENTS
+
+_failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
+
+
+@contextmanager
+def errors_to(failed: Callable[[Exception], object]) -> Iterator[None]:
+    """Subscriptions made in this block pass errors of their callbacks to a function."""
+    token = _failed.set(failed)
+    try:
+        yield
+    finally:
+        _failed.reset(token)
+
+
+def guarded(callback: Callable[..., object]) -> Callable[..., object]:
+    """Return a callback whose errors go to the enclosing `errors_to`, if there is one."""
+    failed = _failed.get()
+    if failed is None:
+        return callback
+
+    # rclpy chooses the arguments by the signature.
+    @wraps(callback)
+    def receive(*arguments: Any) -> None:
+        try:
+            callback(*arguments)
+        except Exception as error:  # noqa: BLE001 -- raised by the iterator that it feeds
+            failed(error)
+
+    return receive
 
 
 class RobotTopics:
@@ -50,6 +82,7 @@ class RobotTopics:
             for that hears nothing at all.
         :param moved: called when another robot takes its place, before its first message.
         """
+        callback = guarded(callback)
 
         def begin(past: bool) -> Subscription:
             place = self._robots.current

@@ -121,10 +121,14 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
         self._receive: Callable[[T], object] | None = None
         self.newest_only = newest_only
         self._overrun = False
+        self._error: Exception | None = None
+        self._failed: Callable[[Exception], object] | None = None
         self._waiting: Future | None = None
 
     def push(self, value: T) -> None:
         """Hand in a value; in the executor's thread."""
+        if self._error is not None:
+            return
         if self._receive is not None:
             self._receive(value)
             return
@@ -136,9 +140,19 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
         self._held.append(value)
         self._wake()
 
-    def forward(self, receive: Callable[[T], object]) -> None:
-        """Give all values to a function instead of holding them; in the executor's thread."""
-        self._receive = receive
+    def fail(self, error: Exception) -> None:
+        """Make the iterator raise an error after the values that it holds, and then end."""
+        if self._error is None:
+            self._error = error
+            if self._failed is not None:
+                self._failed(error)
+            self._wake()
+
+    def forward(
+        self, receive: Callable[[T], object], failed: Callable[[Exception], object] | None = None
+    ) -> None:
+        """Give all values, and a later error, to functions instead; in the executor's thread."""
+        self._receive, self._failed = receive, failed
         while self._held:
             receive(self._held.popleft())
 
@@ -163,6 +177,9 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
                 raise overrun()
             if self.closed:
                 raise StopAsyncIteration
+            if self._error is not None:
+                self.close()
+                raise self._error
             waiting = self._waiting
             if waiting is None:
                 # Looks once more: another thread may have pushed a value before it was there.

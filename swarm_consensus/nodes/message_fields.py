@@ -31,6 +31,7 @@ def fill(message: Any, given: Mapping[str, Any]) -> None:
             raise ValueError(f"there is no field '{name}'; there are: {', '.join(kinds)}")
         try:
             setattr(message, name, _value(kinds[name], value))
+            _check_text(value)
         except (AssertionError, TypeError, ValueError, OverflowError) as error:
             raise ValueError(f"the field '{name}': {error}") from None
 
@@ -49,6 +50,7 @@ def fit(message: Any) -> None:
         value = _number(kind, getattr(message, name))
         try:
             setattr(message, name, value)
+            _check_text(value)
         except (AssertionError, TypeError, ValueError, OverflowError) as error:
             raise ValueError(f"the field '{name}': {error}") from None
         for part in value if isinstance(value, (list, tuple)) else (value,):
@@ -83,6 +85,13 @@ def _value(kind: str, value: Any) -> Any:
         fill(message, value)
         return message
     return _number(kind, value)
+
+
+def _check_text(value: Any) -> None:
+    """Raise UnicodeEncodeError for a string with surrogates, which ROS cannot serialize."""
+    for part in value if isinstance(value, (list, tuple)) else (value,):
+        if isinstance(part, str):
+            part.encode()
 
 
 def _number(kind: str, value: Any) -> Any:

@@ -115,7 +115,7 @@ def test_what_waits_for_the_thread_is_done_in_the_order_of_asking(
     ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Also in an executor that runs its newest task first, as that of Jazzy does."""
-    thread = asyncio_bridge._ClientThread('order', [], SwarmClient)
+    thread = asyncio_bridge._ClientThread('order', [], SwarmClient, print)
     tasks, order = [], []
     monkeypatch.setattr(thread._executor, 'create_task', tasks.append)
     for number in range(3):
