@@ -1,4 +1,8 @@
-"""Asks the robots for people at the dashboard: one client for each robot that is asked."""
+"""
+Clients for the requests of the dashboard, one for each robot that is asked.
+
+A request never waits for another robot than its own, and a client is not closed while it is in use.
+"""
 
 from __future__ import annotations
 
@@ -6,20 +10,50 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
+from swarm_consensus.client import AsyncioSwarmClient, RobotNotFoundError
 
 T = TypeVar('T')
 
-# A client is a node with a thread; whom nobody has asked for longest is let go of.
+# A client is a node with a thread. Above this number the least recently used idle ones are closed.
 CLIENTS_MAX = 4
+
+
+class _Entry:
+    """A client, and the number of requests that use it."""
+
+    def __init__(self, namespace: str) -> None:
+        self.client = AsyncioSwarmClient(namespace=namespace)
+        self.opening = asyncio.create_task(self.client.__aenter__())
+        self.users = 0
+
+    @property
+    def failed(self) -> bool:
+        return self.opening.done() and not self.client.is_open
+
+    async def close(self) -> None:
+        self.opening.cancel()
+        # The requests that waited for the client have got its error.
+        await asyncio.gather(self.opening, return_exceptions=True)
+        await self.client.close()
 
 
 class ClientPool:
     """Lives in an event loop; `close()` ends it."""
 
     def __init__(self) -> None:
-        self._clients: dict[str, AsyncioSwarmClient] = {}
-        self._lock = asyncio.Lock()
+        self._entries: dict[str, _Entry] = {}
+        self._closing: set[asyncio.Task[None]] = set()
+
+    def connect(self, namespace: str) -> None:
+        """Start to look for a robot, unless there is a working client for it."""
+        entry = self._entries.pop(namespace, None)
+        if entry is not None and entry.failed:
+            self._close(entry)
+            entry = None
+        idle = [name for name, each in self._entries.items() if not each.users]
+        for name in idle[: max(0, len(self._entries) + 1 - CLIENTS_MAX)]:
+            self._close(self._entries.pop(name))
+        self._entries[namespace] = entry or _Entry(namespace)
 
     async def ask(
         self, namespace: str, question: Callable[[AsyncioSwarmClient], Awaitable[T]]
@@ -29,24 +63,28 @@ class ClientPool:
 
         :raises SwarmClientError: it is not there.
         """
-        async with self._lock:
-            client = self._clients.pop(namespace, None)
-            if client is None:
-                client = AsyncioSwarmClient(namespace=namespace)
-                await client.__aenter__()
-            self._clients[namespace] = client
-            while len(self._clients) > CLIENTS_MAX:
-                await self._clients.pop(next(iter(self._clients))).close()
+        self.connect(namespace)
+        entry = self._entries[namespace]
+        entry.users += 1
         try:
-            return await question(client)
-        except SwarmClientError:
-            async with self._lock:
-                if self._clients.get(namespace) is client:
-                    await self._clients.pop(namespace).close()
+            return await question(await asyncio.shield(entry.opening))
+        except RobotNotFoundError:
+            # A new DDS participant may find a robot that this one has lost.
+            if self._entries.get(namespace) is entry:
+                del self._entries[namespace]
             raise
+        finally:
+            entry.users -= 1
+            if not entry.users and self._entries.get(namespace) is not entry:
+                self._close(entry)
+
+    def _close(self, entry: _Entry) -> None:
+        closing = asyncio.create_task(entry.close())
+        self._closing.add(closing)
+        closing.add_done_callback(self._closing.discard)
 
     async def close(self) -> None:
         """End the clients."""
-        async with self._lock:
-            while self._clients:
-                await self._clients.popitem()[1].close()
+        while self._entries:
+            self._close(self._entries.popitem()[1])
+        await asyncio.gather(*self._closing)

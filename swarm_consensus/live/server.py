@@ -12,6 +12,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Collection
 from importlib.util import find_spec
 import json
+import logging
 from pathlib import Path
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
@@ -98,6 +99,9 @@ class Dashboard:
         self._access = access
         self._settings = settings
         self._clients = ClientPool()
+        # No other request can delay or break the clients of the stop button.
+        self._stop_clients = ClientPool()
+        self._last_picture: Snapshot | None = None
         self._viewers: set[web.WebSocketResponse] = set()
         self._feeding: asyncio.Task[None] | None = None
 
@@ -130,7 +134,7 @@ class Dashboard:
             await viewer.close(code=WSCloseCode.GOING_AWAY)
 
     async def _clean_up(self, _app: web.Application) -> None:
-        await self._clients.close()
+        await asyncio.gather(self._clients.close(), self._stop_clients.close())
 
     # -- who may come in ---------------------------------------------------------------------------
 
@@ -163,7 +167,8 @@ class Dashboard:
 
     async def _look(self) -> Snapshot:
         # It takes a while with a hundred robots, and others wait.
-        return await asyncio.to_thread(self._listener.look)
+        self._last_picture = await asyncio.to_thread(self._listener.look)
+        return self._last_picture
 
     async def _picture(self, _request: web.Request) -> web.StreamResponse:
         return web.Response(body=document(await self._look()), content_type='application/json')
@@ -200,7 +205,12 @@ class Dashboard:
         """Send the picture to all that look, as long as anybody does."""
         busy: dict[web.WebSocketResponse, asyncio.Task[None]] = {}
         while self._viewers:
-            text = document(await self._look()).decode()
+            picture = await self._look()
+            namespace = self._listener.namespace_of(picture.to_ask)
+            if namespace and not self._access.read_only:
+                # Discovery takes up to seconds, so it is done before the button is pressed.
+                self._stop_clients.connect(namespace)
+            text = document(picture).decode()
             busy = {viewer: task for viewer, task in busy.items() if not task.done()}
             for viewer in self._viewers - busy.keys():
                 # Who is slow misses pictures and holds up nobody.
@@ -241,6 +251,8 @@ class Dashboard:
                     fields.get('target', ''), timeout=ANSWER_S
                 ),
             )
+        except ValueError as error:
+            raise _refusal(web.HTTPBadRequest, str(error)) from None
         except SwarmClientError as error:
             raise _refusal(web.HTTPServiceUnavailable, str(error)) from None
         return web.json_response(
@@ -255,7 +267,16 @@ class Dashboard:
     async def _stop(self, request: web.Request) -> web.StreamResponse:
         await self._authorize(request)
         await _fields(request)
-        answer = await self._ask_any(
+        try:
+            picture = await self._look()
+        except Exception:
+            if self._last_picture is None:
+                raise
+            logging.getLogger(__name__).exception('the stop goes to the robots last heard')
+            picture = self._last_picture
+        answer = await self._ask_in_turn(
+            self._stop_clients,
+            picture,
             lambda client: client.fleet.stop(timeout=STOP_S),
             # Without robots in it, it only says that no answer came.
             lambda motion: bool(motion.robots),
@@ -319,8 +340,13 @@ class Dashboard:
             {'status': 'REFUSED' if problem else 'DECIDED', 'reason': problem}
         )
 
-    async def _ask_any(
+    async def _ask_any(self, question: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
+        return await self._ask_in_turn(self._clients, await self._look(), question)
+
+    async def _ask_in_turn(
         self,
+        clients: ClientPool,
+        picture: Snapshot,
         question: Callable[[AsyncioSwarmClient], Awaitable[T]],
         answered: Callable[[T], bool] = lambda _: True,
     ) -> T:
@@ -329,7 +355,6 @@ class Dashboard:
 
         :param answered: whether what came back is an answer; else the next robot is asked, too.
         """
-        picture = await self._look()
         heard = [row.robot for row in picture.robots if row.heard]
         reason = 'no robot is heard'
         unanswered: T | None = None
@@ -337,7 +362,7 @@ class Dashboard:
             namespace = self._listener.namespace_of(robot) if robot else ''
             if namespace:
                 try:
-                    answer = await self._clients.ask(namespace, question)
+                    answer = await clients.ask(namespace, question)
                 except SwarmClientError as error:
                     reason = str(error)
                     continue

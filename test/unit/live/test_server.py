@@ -56,6 +56,8 @@ class MadeUp:
         self.asked: list[tuple[Any, ...]] = []
         self.missing = False
         self.fleet: Any = None
+        self.dashboard: Any = None
+        self.connected: list[str] = []
 
     def look(self) -> Snapshot:
         return self.snapshot
@@ -88,6 +90,9 @@ def talk(
         return await asked(made_up)
 
     dashboard._clients.ask = ask  # type: ignore[method-assign]
+    dashboard._stop_clients.ask = ask  # type: ignore[method-assign]
+    dashboard._stop_clients.connect = made_up.connected.append  # type: ignore[method-assign]
+    made_up.dashboard = dashboard
 
     async def run() -> None:
         async with TestClient(TestServer(dashboard.app())) as client:
@@ -332,6 +337,26 @@ def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
             assert (await response.json())['status'] == 'DECIDED'
         asked = [namespace for (namespace,) in made_up.asked]
         assert len(asked) == 2 and asked[0] == f'/{made_up.leader}' != asked[1]
+
+    talk(question)
+
+
+def test_the_stop_button_connects_early_and_needs_neither_other_clients_nor_the_view() -> None:
+    async def stop(timeout: float) -> FleetMotion:
+        return FleetMotion(True, robots=AT_REST)
+
+    def broken(*_: object) -> Any:
+        raise RuntimeError('broken')
+
+    async def question(client: TestClient, made_up: MadeUp) -> None:
+        async with client.ws_connect('/api/live') as viewer:
+            await viewer.receive_json()
+        await made_up.dashboard._feeding
+        assert set(made_up.connected) == {f'/{made_up.leader}'}
+        made_up.fleet = SimpleNamespace(stop=stop)
+        made_up.dashboard._clients.ask = made_up.look = broken  # type: ignore[method-assign]
+        async with client.post('/api/stop', json={}, headers=WITH_TOKEN) as response:
+            assert (await response.json())['status'] == 'DECIDED'
 
     talk(question)
 
