@@ -20,6 +20,7 @@ from swarm_consensus.nodes.dds_writes import retry_writes
 from swarm_consensus.nodes.host_addresses import AddressWatch, host_addresses, reaches_out
 from swarm_consensus.nodes.parking import RCLPY_PARKS, park_service
 from swarm_consensus.nodes.request_qos import REQUESTS
+from swarm_consensus.nodes.topic_mismatches import TopicMismatches
 
 SUCCESS = TransitionCallbackReturn.SUCCESS
 FAILURE = TransitionCallbackReturn.FAILURE
@@ -49,7 +50,7 @@ class ManagedNode(LifecycleNode):
     A subclass overrides `configure`, `activate`, `deactivate` and `release`. `release` undoes
     `configure`; it is called on cleanup, on shutdown and after a configure that failed half-way,
     so it must stand being called with only a part, or nothing, there. Set `autostart` in the
-    constructor.
+    constructor. While the node is active, it reports peers whose type or QoS does not match.
 
     :cvar restartable: its process may begin anew after a stall.
     """
@@ -65,6 +66,7 @@ class ManagedNode(LifecycleNode):
         self.failure = ''
         self._lasting = False
         self._is_active = False
+        self._topic_mismatches: TopicMismatches | None = None
         self.exit_code = 0
         # Whether its process is to begin anew when it has ended.
         self.anew = False
@@ -180,13 +182,13 @@ class ManagedNode(LifecycleNode):
             result = self._attempt(self.activate)
             if result != SUCCESS:
                 super().on_deactivate(state)
-        self._is_active = result == SUCCESS
+        self._set_active(result == SUCCESS)
         return result
 
     def on_deactivate(self, state: LifecycleState) -> TransitionCallbackReturn:
         result = self._attempt(self.deactivate)
         # After a failure rclpy stays active, after an error it does not.
-        self._is_active = result == FAILURE
+        self._set_active(result == FAILURE)
         return result if result != SUCCESS else super().on_deactivate(state)
 
     def on_cleanup(self, state: LifecycleState) -> TransitionCallbackReturn:
@@ -196,6 +198,7 @@ class ManagedNode(LifecycleNode):
     def on_shutdown(self, state: LifecycleState) -> TransitionCallbackReturn:
         if state.label == 'active':
             self._attempt(self.deactivate)
+        self._set_active(False)
         super().on_shutdown(state)
         self._finished()
         result = self._attempt(self.release)
@@ -205,6 +208,18 @@ class ManagedNode(LifecycleNode):
     def on_error(self, state: LifecycleState) -> TransitionCallbackReturn:
         # Back to unconfigured if all could be released, else finalized.
         return self._attempt(self.release)
+
+    def _set_active(self, active: bool) -> None:
+        self._is_active = active
+        if active and self._topic_mismatches is None:
+            self._topic_mismatches = TopicMismatches(self, self._topic_endpoints)
+        elif not active and self._topic_mismatches is not None:
+            self._topic_mismatches.destroy()
+            self._topic_mismatches = None
+
+    def _topic_endpoints(self) -> list[Any]:
+        # A subclass may override `subscriptions` to hide some from its executor.
+        return [*super().subscriptions, *self.publishers]
 
     def _attempt(self, step: Callable[[], None]) -> TransitionCallbackReturn:
         try:

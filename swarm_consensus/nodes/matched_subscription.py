@@ -60,7 +60,8 @@ class MatchedSubscription:
 
     def look_for_publisher(self) -> None:
         """Subscribe as those who publish now want it; to be called from time to time."""
-        found = self._node.get_publishers_info_by_topic(self._name)
+        # The query remaps the name.
+        found = self._node.get_publishers_info_by_topic(self._topic)
         fitting = [each for each in found if each.topic_type in self._kinds]
         if not fitting:
             if found:

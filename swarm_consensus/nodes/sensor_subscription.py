@@ -49,6 +49,7 @@ class SensorSubscription:
         group: CallbackGroup,
     ) -> None:
         self._node = node
+        self._topic = topic
         self.topic_name: str = node.resolve_topic_name(topic)
         override = f'{FOREIGN_PREFIX}{self.topic_name}.subscription.reliability'
         overridden = settings.is_given(override)
@@ -82,7 +83,8 @@ class SensorSubscription:
         """Subscribe again where those who publish ask for it; after best effort, never again."""
         if not self._follows:
             return
-        found = self._node.get_publishers_info_by_topic(self.topic_name)
+        # The query remaps the name.
+        found = self._node.get_publishers_info_by_topic(self._topic)
         if not found:
             return
         reliable = all(
