@@ -114,6 +114,12 @@ def _focal(matrix: Floats, name: str) -> Floats:
         raise PerceptionError(
             'bad_camera_info', f'camera_info: focal lengths of {focal} pixels in {name}'
         )
+    if not matrix[:2, 2].any():
+        raise PerceptionError(
+            'bad_camera_info',
+            f'camera_info: the principal point in {name} is (0, 0), so the driver has not set it: '
+            'calibrate the camera (camera_calibration)',
+        )
     return focal
 
 

@@ -13,6 +13,8 @@ Floats = NDArray[np.float64]
 MEASURED_MAX = 1e3
 # Of the largest number in a covariance: rounding, in drivers that compute in single precision.
 TOLERANCE = 1e-3
+# Axes x, y and heading.
+PLANAR = [0, 1, 5]
 
 
 class OwnPose:
@@ -33,10 +35,13 @@ class OwnPose:
         Take the covariance of a geometry_msgs/PoseWithCovariance.
 
         :param frame: of its header.
-        :param covariance: shape (6, 6); all 0: the driver does not know it.
+        :param covariance: shape (6, 6); an axis that is 0 or not measured keeps its assumed value.
         :raises PerceptionError: it is none.
         """
         known = np.diagonal(covariance) <= MEASURED_MAX
+        if known[PLANAR].any():
+            # A huge variance of x or y is then no placeholder: the robot is lost.
+            known[:2] = True
         usable = np.where(np.outer(known, known), covariance, 0.0)
         # Written so that nan fails it.
         limit = TOLERANCE * float(np.abs(usable).max())
@@ -48,7 +53,9 @@ class OwnPose:
             raise PerceptionError(
                 'bad_pose', f'the covariance of the pose is none: {covariance.ravel().tolist()}'
             )
-        self._frame, self._given = (frame.lstrip('/'), usable) if usable.any() else ('', usable)
+        missing = np.diagonal(usable) <= 0.0
+        self._frame = '' if missing.all() else frame.lstrip('/')
+        self._given = usable + self._assumed * missing
 
     def is_given(self, frame: str) -> bool:
         """Return whether the covariance in a frame is known, and not assumed."""

@@ -194,14 +194,22 @@ class Tracking:
         covariances = look.covariances
         unknown = ~covariances.any(axis=(1, 2))
         if unknown.any():
-            away = self._settings.deviation * np.linalg.norm(look.positions[unknown], axis=1)
+            distances = np.linalg.norm(look.positions[unknown], axis=1)
+            if any(is_named(look.frame, name) for name in STILL_FRAMES):
+                # A place near the origin of such a frame need not be near the sensor.
+                distances = np.maximum(distances, self._settings.range_m)
+            away = self._settings.deviation * distances
             covariances = covariances.copy()
             covariances[unknown] = away[:, None, None] ** 2 * np.eye(3)
-        good, problem = usable(look.positions, covariances)
+        placed = np.flatnonzero(look.positions.any(axis=1))
+        if len(placed) < len(look.positions):
+            text = 'a position is all 0: the driver has not measured it'
+            self._refuse(PerceptionError('bad_position', text), len(look.positions) - len(placed))
+        good, problem = usable(look.positions[placed], covariances[placed])
         if problem is not None:
             self._refuse(problem, int((~good).sum()))
         which = []
-        for place in np.flatnonzero(good).tolist():
+        for place in placed[good].tolist():
             longest = max(map(len, look.scores[place]), default=0)
             if longest > LABEL_CHARACTERS_MAX:
                 text = f'a label has {longest} characters, at most {LABEL_CHARACTERS_MAX} will do'

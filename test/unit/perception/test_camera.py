@@ -135,3 +135,9 @@ def test_what_is_no_calibration_is_refused_with_its_reason(changes, text):
 def test_a_rectified_picture_needs_the_projection_matrix():
     with pytest.raises(PerceptionError, match='p is all zeros'):
         Camera(PLAIN, rectified=True)
+
+
+@pytest.mark.parametrize('focal', [1.0, 520.0])
+def test_a_principal_point_left_at_zero_is_no_calibration(focal: float) -> None:
+    with pytest.raises(PerceptionError, match='principal point'):
+        Camera(replace(PLAIN, k=(focal, 0.0, 0.0, 0.0, focal, 0.0, 0.0, 0.0, 1.0)))

@@ -223,6 +223,34 @@ def test_a_covariance_of_the_pose_that_is_none_is_refused(bad: np.ndarray) -> No
     assert not pose.is_given('map')
 
 
+@pytest.mark.parametrize(
+    ('given', 'used'),
+    [
+        ([0.04, 0.04, 0, 0, 0, 0], [0.04, 0.04, 0, 0, 0, 0.0004]),
+        ([0.04, 0.04, 0, 0, 0, 1e6], [0.04, 0.04, 0, 0, 0, 0.0004]),
+        ([0, 0, 0, 0, 0, 0.01], [0.0025, 0.0025, 0, 0, 0, 0.01]),
+        ([2e3, 2e3, 0, 0, 0, 3.0], [2e3, 2e3, 0, 0, 0, 3.0]),
+        ([1e6] * 6, [0.0025, 0.0025, 0, 0, 0, 0.0004]),
+    ],
+)
+def test_an_unknown_axis_of_the_pose_is_not_exact(given: list[float], used: list[float]) -> None:
+    pose = OwnPose(0.05, 0.02)
+    pose.give('map', np.diag(given))
+    assert np.allclose(pose.covariance('map'), np.diag(used))
+
+
+def test_a_position_left_at_zero_is_no_object_at_the_sensor() -> None:
+    robot = Robot()
+    assert len(tracks_of(robot.see((0.0, 0.0, 0.0), AHEAD)).tracks.states) == 1
+    assert robot.tracking.problems.counts == {'bad_position': 1}
+
+
+def test_a_place_without_covariance_is_not_exact_near_the_origin_of_the_map() -> None:
+    robot = Robot(pose_deviation=0.0)
+    found = tracks_of(robot.see((0.1, 0.0, 0.0), frame='map', covariances=np.zeros((1, 3, 3))))
+    assert np.sqrt(found.tracks.covariances[0, 0, 0]) == pytest.approx(0.25)
+
+
 def test_a_robot_that_is_lost_puts_nothing_into_its_map() -> None:
     robot = Robot()
     robot.tracking.pose.give('map', np.diag([100.0, 100.0, 0.0, 0.0, 0.0, 3.0]))
