@@ -30,7 +30,7 @@ from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
 from swarm_consensus.nodes.message_fields import fit
 from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.nodes.task_convert import worker_from_message
+from swarm_consensus.nodes.task_convert import pause_to_message, worker_from_message
 from swarm_consensus.protocols.tasks import TaskResultStatus, TaskStatus
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.task_commands import TASKS, TASKS_WITH_DATA
@@ -305,6 +305,7 @@ class Tasks(ClientMethods):
         payload: float = 0.0,
         capabilities: Sequence[str] = (),
         range: float | Callable[[], float] = 1e9,
+        paused: Callable[[], bool] | None = None,
     ) -> PollingFuture[None]:
         """
         Carry out the tasks that the swarm gives to this robot, until the call is cancelled.
@@ -317,7 +318,8 @@ class Tasks(ClientMethods):
             `asyncio.CancelledError` when the robot has to stop, and has `tasks_stop_time` of
             swarm.yaml for that; another robot may have the task then.
         :param position: x and y, or x, y and z, in m, or a function that returns them, called about
-            once a second; None: the robot takes no tasks now, and hands back what it has.
+            once a second; None: the robot is off duty. It hands back its task, and a mission that
+            holds it loses it.
         :param moved: function that gets the task whenever it is at another place, as that of an
             object that moves.
         :param speed: m/s.
@@ -325,10 +327,14 @@ class Tasks(ClientMethods):
         :param payload: kg that the robot can carry.
         :param capabilities: what the robot can do.
         :param range: m that the robot can still drive, or a function that returns that.
+        :param paused: function, called before `position`; True: the robot cannot work now, but
+            expects to again. It hands back its task, and a mission that holds it waits for it.
         :raises ValueError: when awaited, if a value is out of its range.
         """
 
         def state() -> WorkerState:
+            if paused is not None and paused():
+                return pause_to_message()
             at = position() if callable(position) else position
             if at is None:
                 return WorkerState(on_duty=False)

@@ -49,7 +49,7 @@ class RobotHandle(ActivityHandle):
         self.found.resolve(event.robot)
 
     def interrupted(self) -> None:
-        """Note that the robot was restarted, or is not heard of."""
+        """Note that the robot was restarted, stays paused, or is not heard of."""
         self.away = True
 
     def ended(
@@ -151,6 +151,8 @@ class RobotBlock:
             if handle.away and not (self._over or handle.lost):
                 back = mission.wait_until(lambda: self._over or handle.lost or not handle.away)
                 timer = mission.sleep(self._patience)
+                # A stop pauses the timer: no robot can come back while it holds.
+                timer.limits = handle.number
                 await mission.select(back, timer)
                 if back.done:
                     timer.cancel()

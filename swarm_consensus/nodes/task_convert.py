@@ -21,6 +21,9 @@ _KINDS = {
     ReportTask.Request.STOPPED: ReportKind.STOPPED,
 }
 
+# Marks a pause in WorkerState.capabilities, since a new field would change the released type.
+PAUSED = 'swarm_consensus/paused'
+
 
 def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) -> AddTask:
     """
@@ -76,6 +79,16 @@ def worker_from_message(robot: str, message: WorkerState) -> Worker | None:
         tuple(message.capabilities),
         message.range,
     )
+
+
+def pause_to_message() -> WorkerState:
+    """Return the message of a paused robot; releases up to 0.2.0 read it as off duty."""
+    return WorkerState(on_duty=False, capabilities=[PAUSED])
+
+
+def is_pause(message: WorkerState) -> bool:
+    """Return whether a robot that takes no tasks expects to take them again."""
+    return not message.on_duty and PAUSED in message.capabilities
 
 
 def report_from_request(request: ReportTask.Request) -> TaskEnded:

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import threading
-import time
 from typing import Any, ClassVar
 
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
@@ -19,6 +18,7 @@ from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
 from swarm_consensus.nodes import task_convert
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.tasks import AddTaskAtObject, Operation
 from swarm_consensus.protocols.tasks import AddTaskWithData as AddWithData
 from swarm_consensus.protocols.tasks import CancelTask as CancelOperation
@@ -34,6 +34,7 @@ from swarm_consensus.runtime.task_events import (
     TaskResponse,
     TasksRequest,
     TaskStop,
+    WorkerPause,
     WorkerUpdate,
 )
 from swarm_consensus.runtime.task_object_events import TaskAtObjectRequest
@@ -69,7 +70,7 @@ class TaskServices(NodePart):
         self._leave_s = context.config.tasks.leave_ns * 1e-9 + LEAVE_MARGIN_S
         # Whether the tasks of this robot are handed back, and until when that is waited for.
         self._handed_back = threading.Event()
-        self._leave_until = 0.0
+        self._deadline: DepartureDeadline | None = None
         self._worker_refused = ''
         self._serve(AddTask, 'add_task', self._on_add)
         self._serve(AddTaskWithData, 'add_task_with_data', self._on_add)
@@ -92,14 +93,16 @@ class TaskServices(NodePart):
         """Take in reports, and where the robot is."""
         super().begin(driver)
         self._handed_back.clear()
-        self._leave_until = 0.0
+        self._deadline = None
 
     def leave(self, *, heard: bool) -> Callable[[], bool]:
         """Hand back the tasks of this robot: others get them at once, and not when it is missed."""
         if self._driver is not None and not self._handed_back.is_set():
             self._driver.put(DrainRequest(heard))
-            self._leave_until = self._leave_until or time.monotonic() + self._leave_s
-        return lambda: self._handed_back.is_set() or time.monotonic() > self._leave_until
+            if self._deadline is None:
+                self._deadline = DepartureDeadline(self._leave_s, self._node.get_clock().now)
+        deadline = self._deadline
+        return lambda: self._handed_back.is_set() or deadline is None or deadline.expired()
 
     def deliver(self, output: TaskOutput) -> None:
         """Publish how tasks stand, and what this robot is to do."""
@@ -127,7 +130,7 @@ class TaskServices(NodePart):
             self._worker_refused = str(error)
             return
         self._worker_refused = ''
-        driver.put(WorkerUpdate(worker))
+        driver.put(WorkerPause() if task_convert.is_pause(message) else WorkerUpdate(worker))
 
     async def _on_add(
         self, request: AddTask.Request | AddTaskWithData.Request, response: Any

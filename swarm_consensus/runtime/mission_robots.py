@@ -4,6 +4,9 @@ Robots that missions have for a block (missions/robots.py), at one of them.
 A mission's wish for a robot is an activity that any robot may begin. The allocator finds the robot
 that does. It keeps the activity running, and begins it again after a restart; no other robot does
 that. It ends when the mission asks for that, or when the user's node takes the robot off duty.
+
+A robot that stays paused ends its attempt as a restart does, and begins the next one when it can
+work again. The mission's `patience` limits the time in between.
 """
 
 from __future__ import annotations
@@ -64,7 +67,7 @@ class MissionRobots:
     @property
     def waits(self) -> bool:
         """Whether something is to be said to the log."""
-        if self._searches.won or self._again:
+        if self._searches.won or (self._again and not self._searches.away):
             return True
         return bool(self._held) and any(self._end_of(each) for _, each in self._held.values())
 
@@ -108,7 +111,7 @@ class MissionRobots:
         if now_ns < self._retry_ns or not self._lease.sure(now_ns):
             return
         lease = self._lease.lease
-        begun = dict(self._again)
+        begun = {} if self._searches.away else dict(self._again)
         won = self._searches.won
         for attempts in self._open.values():
             if won in attempts:
@@ -127,6 +130,8 @@ class MissionRobots:
     def _end_of(self, activity: Activity) -> EndKind | None:
         if activity.cancel_asked:
             return EndKind.CANCELLED
+        if self._searches.away:
+            return EndKind.UNKNOWN
         return EndKind.FAILED if self._searches.given_back else None
 
     def _propose(

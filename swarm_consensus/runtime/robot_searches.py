@@ -16,6 +16,7 @@ class RobotSearches:
     :ivar holder: the mission that has this robot; '': none.
     :ivar on_duty: this robot may be found.
     :ivar given_back: the user's node has taken the robot off duty.
+    :ivar away: the user's node has paused the robot for a while, and no stop is the cause.
     """
 
     def __init__(self) -> None:
@@ -24,6 +25,7 @@ class RobotSearches:
         self.holder = ''
         self.on_duty = False
         self.given_back = False
+        self.away = False
         self._told: Mapping[str, Task] = {}
 
     @property

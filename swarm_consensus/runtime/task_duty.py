@@ -34,6 +34,7 @@ class TaskDuty:
 
     :ivar until_ns: until when it is on duty for sure, by its own clock; 0: it is not.
     :ivar leaving: it is to go off duty.
+    :ivar paused: its program has paused it, so it keeps a task until it has reported the end.
     :ivar due_ns: when it is to be renewed or ended next.
     """
 
@@ -46,6 +47,7 @@ class TaskDuty:
         self._proposals = proposals
         self.until_ns = 0
         self.leaving = False
+        self.paused = False
         self.due_ns = 0
         # Whether the log is applied here as far as it was when this robot booted.
         self._caught_up = False
@@ -84,6 +86,9 @@ class TaskDuty:
                 # What is in the log as ended is held no more. Else a task that was done in the last
                 # moment could be opened again by the end of the duty, before its report came.
                 self._renew(self._incarnation, 0, now_ns)
+            elif heard and self.paused:
+                # The robot may still be moving: an expired duty would give its task to another.
+                self._renew(self._incarnation, ttl_ms, now_ns)
 
     def _catch_up(self, now_ns: int) -> None:
         """Find out what earlier boots have: the log may be applied here only up to long ago."""

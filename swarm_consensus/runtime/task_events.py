@@ -58,6 +58,15 @@ class WorkerUpdate(FeatureInput):
 
 
 @value
+class WorkerPause(FeatureInput):
+    """
+    This robot cannot work now, but expects to again; repeated in place of `WorkerUpdate`.
+
+    It hands back its tasks once it has stopped, and stays with a mission that holds it.
+    """
+
+
+@value
 class TaskEnded(FeatureInput):
     """
     What has become of a task that this robot was told to begin; it has stopped.
@@ -85,7 +94,7 @@ class DrainRequest(FeatureInput):
     heard: bool = True
 
 
-TaskInput = TaskRequest | TasksRequest | WorkerUpdate | TaskEnded | DrainRequest
+TaskInput = TaskRequest | TasksRequest | WorkerUpdate | WorkerPause | TaskEnded | DrainRequest
 
 
 @value

@@ -45,6 +45,7 @@ from swarm_consensus.runtime.task_events import (
     TaskRequest,
     TasksRequest,
     TasksResponse,
+    WorkerPause,
     WorkerUpdate,
 )
 from swarm_consensus.runtime.task_late_reports import LateReports
@@ -56,6 +57,8 @@ from swarm_consensus.transport.guard import Receipt
 RECORDS_MAX = 1_000
 # How late a robot with nothing to do may notice what only time brings, such as a silent program.
 LOOK_NS = 100 * MILLISECOND
+# A mission is not told of a shorter pause. It covers the time that a worker needs after a release.
+PAUSE_GRACE_NS = 3 * SECOND
 
 
 class TaskFeature(Feature):
@@ -94,6 +97,9 @@ class TaskFeature(Feature):
         self._worker: Worker | None = None
         # When the user's node has last said anything of the robot; None: never in this boot.
         self._worker_told_ns: int | None = None
+        self._interlock = core.interlock
+        # The start of the pause, or the last moment of a stop during it.
+        self._paused_ns = 0
         self._rebid_at_ns = 0
         # Since when this robot is about to shut down; None: it is not.
         self._departing_ns: int | None = None
@@ -111,7 +117,7 @@ class TaskFeature(Feature):
         if isinstance(request, DrainRequest):
             self._hand_back(request, now_ns, outputs)
             return
-        if self._log_members.guest and isinstance(request, (WorkerUpdate, TaskEnded)):
+        if self._log_members.guest and isinstance(request, (WorkerUpdate, WorkerPause, TaskEnded)):
             # The log records who is on duty, and a guest has no part in it.
             if not self._guest_told:
                 self._guest_told = True
@@ -125,6 +131,8 @@ class TaskFeature(Feature):
             outputs.append(self._records(request))
         elif isinstance(request, WorkerUpdate):
             self._told_worker(request.worker, now_ns, outputs)
+        elif isinstance(request, WorkerPause):
+            self._told_worker(None, now_ns, outputs, paused=True)
         else:
             self._work.note_end(request)
 
@@ -163,11 +171,16 @@ class TaskFeature(Feature):
             self._departing_ns = now_ns - self._settings.leave_ns
         self._tell_handed_back(now_ns, outputs)
 
-    def _told_worker(self, worker: Worker | None, now_ns: int, outputs: list[Output]) -> None:
+    def _told_worker(
+        self, worker: Worker | None, now_ns: int, outputs: list[Output], paused: bool = False
+    ) -> None:
         if self._departing_ns is not None:
             worker = None
         else:
-            self._searches.given_back = worker is None
+            self._searches.given_back = worker is None and not paused
+            if not self._duty.paused:
+                self._paused_ns = now_ns
+            self._duty.paused = paused
         self._worker_told_ns = now_ns
         self._work.repeat_stops(worker is not None and self._worker is None, outputs)
         if worker is not None:
@@ -179,7 +192,7 @@ class TaskFeature(Feature):
         if self._worker is not None or self._duty.until_ns > 0 or self._work.held:
             self._duty.leave(now_ns)
         self._worker = None
-        self._work.stop_all('the robot goes off duty', outputs)
+        self._work.stop_all('the robot is paused' if paused else 'the robot goes off duty', outputs)
 
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
@@ -301,6 +314,9 @@ class TaskFeature(Feature):
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Stop in time, and do all that is due, unless the log stands still."""
+        if self._interlock.stopped:
+            self._paused_ns = now_ns
+        self._searches.away = self._duty.paused and now_ns - self._paused_ns > PAUSE_GRACE_NS
         if self._work.held or self._departing_ns is not None:
             self._watch_duty(now_ns, outputs)
         if not self._log_held():

@@ -20,10 +20,18 @@ from swarm_consensus.missions import (
 from swarm_consensus.missions.payload import unpack
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
-from swarm_consensus.protocols.tasks import AddTask
+from swarm_consensus.protocols.tasks import AddTask, ReportKind
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
-from swarm_consensus.runtime.task_events import TaskGo, TaskRequest, WorkerUpdate
+from swarm_consensus.runtime.stop_events import ReleaseRequest, StopRequest
+from swarm_consensus.runtime.task_events import (
+    TaskEnded,
+    TaskGo,
+    TaskRequest,
+    TaskStop,
+    WorkerPause,
+    WorkerUpdate,
+)
 
 STEPS = 5
 
@@ -74,6 +82,7 @@ class Crew(MissionSwarm):
     def __init__(self, robots: int = 3, seed: int = 1, **more: Any) -> None:
         super().__init__(code, robots, seed, **more)
         self.off_duty: set[str] = set()
+        self.paused: set[str] = set()
         self._tell()
         self.elect()
         self.run(2)
@@ -82,7 +91,8 @@ class Crew(MissionSwarm):
         for place, robot in enumerate(self.robots):
             if self.world.up(robot):
                 worker = None if robot in self.off_duty else Worker(robot, 10.0 * place, 0.0)
-                self.world.put(robot, WorkerUpdate(worker))
+                update = WorkerPause() if robot in self.paused else WorkerUpdate(worker)
+                self.world.put(robot, update)
         self.world.at(self.world.now_ns + SECOND, self._tell)
 
     def result(self, mission: str) -> Any:
@@ -154,6 +164,59 @@ def test_a_robot_that_goes_off_duty_is_given_back() -> None:
     crew.off_duty.add('r3')
     assert crew.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == ['r3', 'it is off duty', 'r2']
+
+
+def paused_in_a_mission(patience: float) -> Crew:
+    crew = Crew(takes_ms=5000)
+    crew.run(5)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': patience})
+    crew.run_until(lambda: crew.jobs)
+    crew.paused.add('r3')
+    return crew
+
+
+@pytest.mark.parametrize(
+    ('pause_s', 'off_duty', 'result'),
+    [
+        (8, set(), ['r3']),
+        (8, {'r3'}, ['r3', 'it is off duty', 'r2']),
+        (20, set(), ['r3', 'it has been away for 10 s', 'r2']),
+    ],
+)
+def test_a_mission_waits_for_a_paused_robot_within_its_patience(
+    pause_s: float, off_duty: set[str], result: list[str]
+) -> None:
+    crew = paused_in_a_mission(10)
+    crew.run(pause_s)
+    crew.paused, crew.off_duty = set(), off_duty
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == result
+
+
+@pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
+def test_a_stop_uses_up_no_patience(patience: float, before_s: float) -> None:
+    crew = paused_in_a_mission(patience)
+    crew.run(before_s)
+    crew.world.put('r1', StopRequest(1, True, 0))
+    crew.run(20)
+    crew.world.put('r1', ReleaseRequest(2, (), '', 2 * SECOND))
+    crew.run(1)
+    crew.paused.clear()
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == ['r3']
+
+
+def test_a_paused_robot_keeps_its_task_until_it_reports_that_it_has_stopped() -> None:
+    crew = Crew()
+    crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
+    crew.run_until(lambda: crew.outputs('r1', TaskGo))
+    crew.paused.add('r1')
+    crew.run(15)
+    assert not crew.outputs('r2', TaskGo)
+    (stop,) = crew.outputs('r1', TaskStop)
+    crew.world.put('r1', TaskEnded('t', stop.award, ReportKind.STOPPED))
+    crew.run(3)
+    assert crew.outputs('r2', TaskGo)
 
 
 def test_nobody_is_found_in_time() -> None:
