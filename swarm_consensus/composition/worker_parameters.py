@@ -77,7 +77,8 @@ NAV_WORKER_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'stuck_timeout',
         30.0,
-        'A robot that has not moved for so long on its way gives the task up.',
+        'A robot gives the task up if for so long it has not moved and Nav2 has started no '
+        'recovery.',
         's',
         minimum=1.0,
         maximum=3600.0,
@@ -105,6 +106,13 @@ NAV_WORKER_PARAMETERS: tuple[Parameter, ...] = (
         'Share of a full battery at which it takes tasks again.',
         minimum=0.0,
         maximum=1.0,
+    ),
+    Parameter(
+        'battery_unit',
+        'auto',
+        'Unit of `percentage` in `battery_state`: `fraction` (0 to 1), `percent` (0 to 100), or '
+        '`auto`, which infers it from the readings.',
+        choices=('auto', 'fraction', 'percent'),
     ),
     Parameter(
         'battery_range',

@@ -80,10 +80,20 @@ class ActionCall:
     A goal from its sending to its end; made in the thread of the executor.
 
     :param told: gets its end and the reason that the server gives.
+    :param feedback: gets each feedback message.
     :ivar goal_id: the number of the goal.
+    :ivar error_code: of its result; 0: none.
     """
 
-    def __init__(self, client: ActionClient, presence: Presence, goal: Any, told: Told) -> None:
+    def __init__(
+        self,
+        client: ActionClient,
+        presence: Presence,
+        goal: Any,
+        told: Told,
+        feedback: Callable[[Any], None] | None = None,
+    ) -> None:
+        self.error_code = 0
         self.over = False
         self._client = client
         self._presence = presence
@@ -94,7 +104,7 @@ class ActionCall:
         self.goal_id = uuid.uuid4().bytes
         self._id.uuid = list(self.goal_id)
         self._handle: Any = None
-        client.send_goal_async(goal, goal_uuid=self._id).add_done_callback(self._answered)
+        client.send_goal_async(goal, feedback, goal_uuid=self._id).add_done_callback(self._answered)
 
     @property
     def served(self) -> bool:
@@ -137,7 +147,7 @@ class ActionCall:
         response = future.result()
         # Jazzy and Kilted have it in NavigateToPose; other actions may, too.
         reason = getattr(response.result, 'error_msg', '')
-        code = getattr(response.result, 'error_code', 0)
+        code = self.error_code = getattr(response.result, 'error_code', 0)
         if code:
             reason = f'{reason} (error_code {code})'.strip()
         self._end(_ENDS.get(response.status, CallEnd.LOST), reason)

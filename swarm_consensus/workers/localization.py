@@ -21,10 +21,11 @@ class Located:
     """
     Where a robot was, in the frame of the places.
 
+    :param stamp_ns: None if all transforms are static, which show neither motion nor rest.
     :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
     """
 
-    stamp_ns: int
+    stamp_ns: int | None
     x_m: float
     y_m: float
     yaw: float
@@ -55,6 +56,8 @@ class Localization:
         names = (f'{robot}/{name}' for name in BASE_FRAMES)
         self._bases = (base_frame.lstrip('/'),) if base_frame else (*names, *BASE_FRAMES)
         self._age_ns = age_ns
+        # The newest stamp, and when it was first seen.
+        self._stamp_ns = self._seen_ns = 0
         self._problems = Problems()
         self._buffer = TransformBuffer()
         self._subscriptions: list[Any] = []
@@ -75,21 +78,29 @@ class Localization:
         chains = [self._buffer.above(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
         if chain is None:
-            return self._missing(chains)
+            return '; '.join([self._missing(chains), *self._problems.reasons.values()])
         frames = chain[: chain.index(self._map)]
         now_ns = self._node.get_clock().now().nanoseconds
         newest_ns = self._buffer.newest_ns(frames)
         stamp_ns = now_ns if newest_ns is None else newest_ns
-        if now_ns - stamp_ns > self._age_ns:
-            age_s = (now_ns - stamp_ns) / 1e9
+        if newest_ns == 0:
+            return f'a transform from {frames[0]} to {self._map} has no stamp'
+        if stamp_ns != self._stamp_ns:
+            self._stamp_ns, self._seen_ns = stamp_ns, now_ns
+        # A stamp from a clock that is ahead must age, too.
+        age_ns = now_ns - min(stamp_ns, self._seen_ns)
+        if age_ns > self._age_ns:
+            age_s = age_ns / 1e9
             return f'the newest transform from {frames[0]} to {self._map} is {age_s:.1f} s old'
         try:
             x_m, y_m, yaw = self._pose(self._map, frames[0], stamp_ns)
             smooth = self._pose(frames[-1], frames[0], stamp_ns)
         except PerceptionError as error:
             return str(error)
-        # Where the map is the only frame above, the pose in it has to do.
-        return Located(stamp_ns, x_m, y_m, yaw, smooth if len(frames) > 1 else (x_m, y_m, yaw))
+        if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
+            # Odometry that is missing, static or left at the identity measures nothing.
+            smooth = x_m, y_m, yaw
+        return Located(newest_ns, x_m, y_m, yaw, smooth)
 
     def _pose(self, target: str, source: str, stamp_ns: int) -> tuple[float, float, float]:
         found = self._buffer.lookup(target, source, stamp_ns)

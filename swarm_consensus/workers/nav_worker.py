@@ -31,6 +31,7 @@ from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.simulated_time import SimulatedClock
+from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX
 from swarm_consensus.protocols.task_execution import (
     DRIVE,
@@ -57,6 +58,8 @@ DISCOVERY_S = 3.0
 # Longest wait at the end for the robot to stop and its tasks to be handed back.
 LEAVE_S = 5.0
 DIAGNOSTICS_DEPTH = 10
+# Period of the log message about a robot that does not stop.
+REPEAT_S = 10.0
 TAKEN_OVER = 'somebody else has sent the robot somewhere'
 # Whatever the driver publishes with, this takes it.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
@@ -138,6 +141,7 @@ class NavWorker(ManagedNode):
                 charged=values['battery_charged'],
                 range_m=values['battery_range'],
                 pause_ns=round(values['failure_pause'] * SECOND),
+                unit=values['battery_unit'],
             )
         )
         self._motion = Motion(self._now_ns())
@@ -153,7 +157,7 @@ class NavWorker(ManagedNode):
             round(values['localization_timeout'] * SECOND),
         )
         self._entities.append(self._localization.destroy)
-        self._navigator = Navigator(self, group)
+        self._navigator = Navigator(self, group, self._now_ns)
         self._entities.append(self._navigator.destroy)
         battery = self.create_subscription(
             BatteryState, 'battery_state', self._on_battery, BATTERY, callback_group=group
@@ -179,9 +183,9 @@ class NavWorker(ManagedNode):
         self._active_s = time.monotonic()
 
     def leave(self) -> Callable[[], bool]:
-        until_s = time.monotonic() + LEAVE_S
+        deadline = DepartureDeadline(LEAVE_S, self.get_clock().now)
         serving = self._stop_serving()
-        return lambda: serving is None or serving.done() or time.monotonic() > until_s
+        return lambda: serving is None or serving.done() or deadline.expired()
 
     def deactivate(self) -> None:
         self._stop_serving()
@@ -239,6 +243,7 @@ class NavWorker(ManagedNode):
         self._serving = client.tasks.serve(
             self._carry_out,
             position=self._position,
+            paused=self._paused,
             moved=self._follow,
             speed=values['speed'],
             rate=values['rate'],
@@ -262,8 +267,8 @@ class NavWorker(ManagedNode):
         if not serving.cancelled() and (error := serving.exception()) is not None:
             self.give_up(f'the robot cannot take tasks: {error}')
 
-    def _position(self) -> tuple[float, float] | None:
-        """Return where the robot is, while it takes tasks."""
+    def _paused(self) -> bool:
+        """Update the refusal, and return whether it is temporary."""
         refusal = self._find_refusal()
         if refusal != self._refusal:
             if bool(refusal) != bool(self._refusal) or self._refusal is None:
@@ -271,7 +276,12 @@ class NavWorker(ManagedNode):
                     f'the robot takes no tasks: {refusal}' if refusal else 'the robot takes tasks'
                 )
             self._refusal = refusal
-        if refusal or isinstance(self._located, str):
+        # Only an empty battery takes the robot off duty, and only once it has stopped.
+        return bool(refusal) and (self._run is not None or not self._duty.needs_charge)
+
+    def _position(self) -> tuple[float, float] | None:
+        """Return where the robot is, while it takes tasks; `serve` calls it after `_paused`."""
+        if self._refusal or isinstance(self._located, str):
             return None
         return self._located.x_m, self._located.y_m
 
@@ -288,18 +298,24 @@ class NavWorker(ManagedNode):
 
     def _locate(self) -> None:
         self._located = located = self._localization.find()
-        if not isinstance(located, str):
+        if not isinstance(located, str) and located.stamp_ns is not None:
             self._motion.see(self._now_ns(), located.stamp_ns, *located.smooth)
 
     def _report(self) -> None:
         refusal = 'it is starting' if self._refusal is None else self._refusal
         task = '' if self._run is None else self._run.task.task
+        level, text = DiagnosticStatus.OK, 'takes tasks'
+        if self._run is not None and self._run.execution.overdue:
+            level, text = DiagnosticStatus.ERROR, f'keeps its task: {self._run.execution.overdue}'
+            self.get_logger().error(f"{text}; task '{task}'", throttle_duration_sec=REPEAT_S)
+        elif refusal:
+            level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal}'
         message = DiagnosticArray(
             status=[
                 DiagnosticStatus(
-                    level=DiagnosticStatus.WARN if refusal else DiagnosticStatus.OK,
+                    level=level,
                     name=f'{self.get_fully_qualified_name()}: worker',
-                    message=f'takes no tasks: {refusal}' if refusal else 'takes tasks',
+                    message=text,
                     values=[KeyValue(key='task', value=task)],
                 )
             ]
@@ -341,6 +357,8 @@ class NavWorker(ManagedNode):
             self.get_logger().warning(f"task '{task.task}': {result.reason}")
         # The swarm knows better why it had the robot stop.
         reason = '' if stopped else result.reason
+        if result.outcome is not Outcome.DONE and isinstance(self._located, str):
+            reason = f'{result.reason}; the robot was not seen to stop: {self._located}'
         return TaskEnd(_KINDS[result.outcome], reason)
 
     def _follow(self, task: AssignedTask) -> None:
@@ -371,6 +389,7 @@ class NavWorker(ManagedNode):
         if run is None:
             self._steps.cancel()
             return
+        assert self._navigator is not None
         self._locate()
         way_m = None
         if not isinstance(self._located, str):
@@ -383,6 +402,9 @@ class NavWorker(ManagedNode):
             resting=self._motion.resting(now_ns),
             moved_ns=self._motion.moved_ns,
             served=call is None or call.served,
+            turned_ns=self._motion.turned_ns,
+            recovered_ns=self._navigator.recovered_ns,
+            taken_over=self._navigator.taken_over,
         )
         for effect in run.execution.step(now_ns, sight):
             if isinstance(effect, Begin):

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
+import functools
 import math
 import time
 from typing import Any
@@ -20,8 +22,11 @@ from std_msgs.msg import Header
 from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.protocols.task_execution import CallEnd
 from swarm_consensus.workers.calls import ActionCall, Presence, Told
+from swarm_consensus.workers.nav2_errors import robot_fault
 
 NAME = 'navigate_to_pose'
+# Nav2 runs only one of its navigators at a time.
+NAVIGATORS = (NAME, 'navigate_through_poses')
 # Pause before a navigator is asked again to drop the goals of an earlier worker.
 AGAIN_S = 3.0
 # How long it may take to end a goal when it gets the next one.
@@ -43,9 +48,13 @@ class Navigator:
 
     A person may send the robot elsewhere, as by RViz. Nav2 then gives up the goal before, as if it
     could not get there.
+
+    :ivar recovered_ns: when it last started a recovery, by the clock `now_ns`.
     """
 
-    def __init__(self, node: Node, group: CallbackGroup) -> None:
+    def __init__(self, node: Node, group: CallbackGroup, now_ns: Callable[[], int]) -> None:
+        self.recovered_ns = 0
+        self._now_ns = now_ns
         self._node = node
         self._client = ActionClient(node, NavigateToPose, NAME, callback_group=group)
         self._presence = Presence(self._client.server_is_ready)
@@ -55,27 +64,30 @@ class Navigator:
         self._calls: list[ActionCall] = []
         self._driven_s = -math.inf
         self._own: deque[bytes] = deque(maxlen=GOALS_MAX)
-        # When it was last heard to be at a goal of somebody else.
-        self._others_s = -math.inf
-        self._statuses = node.create_subscription(
-            GoalStatusArray,
-            f'{NAME}/_action/status',
-            self._on_status,
-            qos_profile_action_status_default,
-            callback_group=group,
-        )
+        # When each action was last seen with a goal of another client.
+        self._others_s: dict[str, float] = {}
+        self._statuses = [
+            node.create_subscription(
+                GoalStatusArray,
+                f'{name}/_action/status',
+                functools.partial(self._on_status, name),
+                qos_profile_action_status_default,
+                callback_group=group,
+            )
+            for name in NAVIGATORS
+        ]
 
-    def _on_status(self, message: GoalStatusArray) -> None:
+    def _on_status(self, name: str, message: GoalStatusArray) -> None:
         others = any(
             each.status in _UNDER_WAY and bytes(each.goal_info.goal_id.uuid) not in self._own
             for each in message.status_list
         )
-        self._others_s = time.monotonic() if others else -math.inf
+        self._others_s[name] = time.monotonic() if others else -math.inf
 
     @property
     def taken_over(self) -> bool:
         """Return whether somebody else has sent the robot somewhere."""
-        return time.monotonic() - self._others_s < OTHERS_S
+        return any(time.monotonic() - seen_s < OTHERS_S for seen_s in self._others_s.values())
 
     def look(self) -> None:
         """Keep track of it; to be called now and then."""
@@ -84,7 +96,7 @@ class Navigator:
         self._calls = [call for call in self._calls if not call.over]
         now_s = time.monotonic()
         if not self._presence.there:
-            self._others_s = -math.inf
+            self._others_s.clear()
         if not self._cleared and self._presence.there and now_s - self._asked_s > AGAIN_S:
             self._asked_s = now_s
             # The id 0 stands for all goals.
@@ -131,15 +143,28 @@ class Navigator:
             header=Header(frame_id=frame, stamp=stamp),
             pose=Pose(position=Point(x=x, y=y, z=z), orientation=turned),
         )
+        sent_s = self._driven_s = time.monotonic()
+        recoveries: int | None = None
+
+        def feedback(message: Any) -> None:
+            nonlocal recoveries
+            if message.feedback.number_of_recoveries > (recoveries or 0):
+                self.recovered_ns = self._now_ns()
+            recoveries = message.feedback.number_of_recoveries
 
         def ended(end: CallEnd, reason: str) -> None:
-            taken = end is CallEnd.ABORTED and self.taken_over
-            told(CallEnd.CANCELLED if taken else end, reason)
+            if end is CallEnd.ABORTED:
+                age_s = time.monotonic() - sent_s
+                if self.taken_over:
+                    end = CallEnd.CANCELLED
+                elif fault := robot_fault(call.error_code, reason, recoveries is not None, age_s):
+                    end, reason = CallEnd.ROBOT_FAULT, fault
+            told(end, reason)
 
-        call = ActionCall(self._client, self._presence, NavigateToPose.Goal(pose=pose), ended)
+        goal = NavigateToPose.Goal(pose=pose)
+        call = ActionCall(self._client, self._presence, goal, ended, feedback)
         self._own.append(call.goal_id)
         self._calls.append(call)
-        self._driven_s = time.monotonic()
         return call
 
     def destroy(self) -> None:
@@ -148,4 +173,5 @@ class Navigator:
             if not call.over:
                 call.cancel()
         self._client.destroy()
-        self._node.destroy_subscription(self._statuses)
+        for subscription in self._statuses:
+            self._node.destroy_subscription(subscription)

@@ -95,7 +95,7 @@ class WorkClients:
 
         def begin(arguments: Mapping[str, Any], told: Told) -> Call | None:
             if not presence.there:
-                told(CallEnd.REJECTED, 'nobody offers it')
+                told(CallEnd.ROBOT_FAULT, 'nobody offers it')
                 return None
             return call(client, presence, message(arguments), told)
 

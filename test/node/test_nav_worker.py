@@ -6,6 +6,8 @@ from collections.abc import Iterator
 import math
 from typing import Any
 
+from action_msgs.msg import GoalStatus, GoalStatusArray
+from diagnostic_msgs.msg import DiagnosticArray
 from nav2_msgs.action import NavigateToPose
 import pytest
 from rclpy.action import ActionClient
@@ -17,6 +19,7 @@ from swarm_testing.nav_robot import Body, FaultyNavigator, Orders
 from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.msg import StopState
+from swarm_consensus.nodes.task_convert import is_pause
 from swarm_consensus.srv import ReportTask
 from swarm_consensus.workers.nav_worker import STOP, TAKEN_OVER, NavWorker
 
@@ -147,6 +150,7 @@ def test_a_stop_of_all_robots_hands_the_task_back(scene: Scene) -> None:
     assert scene.orders.reports == [('t', STOPPED, 'it must not move: stopped by robot_2')]
     assert scene.body.aim is None
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert is_pause(scene.orders.states[-1])
     stop.publish(StopState(held=False))
     scene.probe.wait_for(lambda: scene.orders.on_duty)
 
@@ -179,10 +183,12 @@ def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) 
     scene.probe.wait_for_subscriber(battery)
     battery.publish(BatteryState(percentage=0.1))
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert not is_pause(scene.orders.states[-1])
     battery.publish(BatteryState(percentage=0.9))
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.body.located = False
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert is_pause(scene.orders.states[-1])
     scene.body.located = True
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     assert math.isclose(scene.orders.states[-1].x, scene.body.x_m)
@@ -247,3 +253,30 @@ def test_a_new_worker_stops_what_a_killed_one_has_begun(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.states)
     assert scene.body.aim is None and scene.body.x_m > begun_m
     old.destroy_node()
+
+
+def test_a_fault_of_the_robot_hands_the_task_back_once_it_stands(scene: Scene) -> None:
+    diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
+    navigator = scene.worker._navigator
+    assert navigator is not None
+    scene.navigator.faults.append('blocked')
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 4000.0)
+    scene.probe.wait_for(lambda: navigator.recovered_ns)
+
+    def push() -> None:
+        scene.body.x_m += 0.2
+
+    pushing = scene.probe.node.create_timer(scene.body.period_s, push)
+    scene.probe.wait_for(lambda: scene.body.x_m > 2.0)
+    scene.navigator.give_up = True
+    scene.probe.wait_for(lambda: any('still moves' in str(each) for each in diagnostics))
+    assert not scene.orders.free
+    pushing.cancel()
+    scene.probe.wait_for(lambda: scene.orders.free)
+    ((_, kind, reason),) = scene.orders.reports
+    assert kind == STOPPED and 'START_OCCUPIED' in reason
+    # The other navigator of Nav2 is left alone, too.
+    other = scene.probe.publisher(GoalStatusArray, 'navigate_through_poses/_action/status', STOP)
+    other.publish(GoalStatusArray(status_list=[GoalStatus(status=GoalStatus.STATUS_EXECUTING)]))
+    scene.probe.wait_for(lambda: navigator.taken_over)

@@ -9,6 +9,11 @@ from swarm_consensus.protocols.values import value
 SECOND = 1_000_000_000
 # A battery of which nothing was heard for so long is not known any more.
 BATTERY_SILENCE_NS = 60 * SECOND
+# BatteryState.percentage is a fraction, but many drivers publish per cent. A full battery may read
+# a little too high, in either unit.
+FULL_MAX = 1.1
+# So many readings in a row above this value show that the low readings are per cent, too.
+PERCENT_READINGS, PERCENT_MIN = 3, 2.0
 # The pause after failures doubles up to this.
 PAUSE_NS_MAX = 60 * SECOND
 
@@ -22,12 +27,14 @@ class DutySettings:
     :param charged: share from which on it works again.
     :param range_m: way that it can go on a full battery; 0: not known.
     :param pause_ns: how long it leaves tasks to others after one that it could not carry out.
+    :param unit: of the battery's percentage: 'fraction', 'percent' or 'auto'.
     """
 
     reserve: float = 0.2
     charged: float = 0.5
     range_m: float = 0.0
     pause_ns: int = 5 * SECOND
+    unit: str = 'auto'
 
 
 class Duty:
@@ -35,9 +42,11 @@ class Duty:
 
     def __init__(self, settings: DutySettings) -> None:
         self._settings = settings
+        # The last measured level, and whether the newest message had one.
         self._level: float | None = None
+        self._measured = False
         self._heard_ns: int | None = None
-        self._percent = False
+        self._percent_readings = 0
         self._empty = False
         self._failures = 0
         self._paused_until_ns = 0
@@ -45,17 +54,34 @@ class Duty:
 
     def battery(self, now_ns: int, percentage: float, charge: float, capacity: float) -> None:
         """Take in a state of the battery; the numbers are those of sensor_msgs/BatteryState."""
+        if self._silent(now_ns):
+            # The driver may have been replaced.
+            self._percent_readings = 0
         self._heard_ns = now_ns
-        if percentage > 1.0:
-            # The message wants a share, and many drivers give per cent.
-            self._percent = True
-        level = percentage / 100.0 if self._percent else percentage
-        if not math.isfinite(level) and capacity > 0.0:
-            level = charge / capacity
-        self._level = level if math.isfinite(level) and level >= 0.0 else None
-        if self._level is not None:
+        if self._percent_readings < PERCENT_READINGS:
+            clear = PERCENT_MIN < percentage <= 100.0 * FULL_MAX
+            self._percent_readings = self._percent_readings + 1 if clear else 0
+        levels = self._fraction(percentage), charge / capacity if capacity > 0.0 else math.nan
+        # Exactly 0 is the default of a field that the driver has not filled in.
+        level = next((each for each in levels if 0.0 < each <= FULL_MAX), None)
+        self._measured = level is not None
+        if level is not None:
             enough = self._settings.charged if self._empty else self._settings.reserve
-            self._empty = self._level < enough
+            self._level, self._empty = min(level, 1.0), level < enough
+
+    def _fraction(self, percentage: float) -> float:
+        percent = self._settings.unit == 'percent'
+        if self._settings.unit == 'auto':
+            percent = percentage > FULL_MAX or self._percent_readings == PERCENT_READINGS
+        return percentage / 100.0 if percent else percentage
+
+    def _silent(self, now_ns: int) -> bool:
+        return self._heard_ns is not None and now_ns - self._heard_ns > BATTERY_SILENCE_NS
+
+    @property
+    def needs_charge(self) -> bool:
+        """Whether the battery was measured below its reserve, and has not been charged since."""
+        return self._empty
 
     def went_well(self) -> None:
         """Note that a task was done."""
@@ -74,10 +100,10 @@ class Duty:
             return f'it leaves tasks to others for a moment: {self._reason}'
         if not self._settings.reserve or self._heard_ns is None:
             return ''
-        if now_ns - self._heard_ns > BATTERY_SILENCE_NS:
+        if self._silent(now_ns):
             return f'nothing was heard of its battery for {BATTERY_SILENCE_NS // SECOND} s'
-        if self._level is None:
-            return 'its battery state has no percentage; battery_reserve: 0 does without'
+        if not self._measured:
+            return 'its battery percentage is 0, unset or invalid; battery_reserve: 0 does without'
         if self._empty:
             enough = self._settings.charged
             return f'its battery is at {self._level:.0%}; it works again from {enough:.0%} on'

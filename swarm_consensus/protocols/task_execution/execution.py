@@ -4,7 +4,7 @@ One task from the first GO to the report: drive to the place, wait until the wor
 The drive and each work are calls of something that may reject them, give up, hang or die. What is
 reported follows from what is known: a task is done only where the robot was seen at its place and
 every work has succeeded, and a robot that was told to stop has stopped when its calls have ended
-and it was seen at rest.
+and it was seen at rest. No timeout hands a task on while the robot is seen moving.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ CANCEL_AGAIN_NS = SECOND // 2
 # A robot that stands still for so long after its goal was cancelled has stopped, whatever its
 # navigator says or does not say.
 CONFIRM_NS = 2 * SECOND
-# How long a robot may need to come to rest once its navigator has let go of it.
+# Where poses are too rare, too noisy or missing to show rest: how long after the end of its call
+# and its last observed movement a robot keeps the task.
 ROLL_OUT_NS = 2 * SECOND
+# Recoveries extend the stuck timeout up to this factor, since a behaviour tree may retry for ever.
+RECOVERY_FACTOR = 10
 
 
 class CallEnd(Enum):
@@ -32,6 +35,7 @@ class CallEnd(Enum):
     SUCCEEDED = 'has succeeded'
     REJECTED = 'has rejected the goal'
     ABORTED = 'has given up'
+    ROBOT_FAULT = 'cannot run on this robot'
     CANCELLED = 'was told by somebody else to stop'
     LOST = 'is gone, or does not know the goal any more'
 
@@ -101,12 +105,18 @@ class Sight:
     :param resting: it was seen to stand still.
     :param moved_ns: when it was last seen to move.
     :param served: the server of the call under way is there.
+    :param turned_ns: when it was last seen to turn.
+    :param recovered_ns: when its navigator last started a recovery.
+    :param taken_over: the navigator executes a goal of another client.
     """
 
     way_m: float | None
     resting: bool
     moved_ns: int
     served: bool = True
+    turned_ns: int = 0
+    recovered_ns: int = 0
+    taken_over: bool = False
 
 
 class TaskExecution:
@@ -114,10 +124,12 @@ class TaskExecution:
     Carries out one task.
 
     :ivar result: None until it has ended.
+    :ivar overdue: why the task is kept although the robot should have stopped by now, or ''.
     """
 
     def __init__(self, plan: Plan, now_ns: int) -> None:
         self.result: Result | None = None
+        self.overdue = ''
         self._plan = plan
         self._begun_ns = now_ns
         self._call = _NONE
@@ -166,10 +178,19 @@ class TaskExecution:
             if effects:
                 return effects
         if self.result is None and self._coming is not None:
-            rolls = self._call == DRIVE and not sight.resting
-            if not rolls or now_ns - self._call_ns >= ROLL_OUT_NS:
-                self.result = self._coming
+            self._roll_out(self._coming, now_ns, sight)
         return []
+
+    def _roll_out(self, result: Result, now_ns: int, sight: Sight) -> None:
+        """Give the task up once the robot no longer moves for it; all calls have ended."""
+        if self._call == _NONE or sight.resting:
+            self.result = result
+        elif now_ns - self._call_ns < ROLL_OUT_NS:
+            return
+        elif _moves(now_ns, sight) and not sight.taken_over:
+            self.overdue = f'the robot still moves ({result.reason})'
+        else:
+            self.result = result
 
     def _name(self) -> str:
         return 'the navigator' if self._call == DRIVE else self._plan.works[self._call - 1]
@@ -182,8 +203,7 @@ class TaskExecution:
         """Wait for the end of a call, for as long as that makes sense."""
         drives = self._call == DRIVE
         if self._coming is None:
-            if drives and now_ns - max(sight.moved_ns, self._call_ns) > self._plan.stuck_ns:
-                stuck_s = self._plan.stuck_ns / SECOND
+            if drives and (stuck_s := self._stuck_s(now_ns, sight)):
                 reason = f'the robot has not moved for {stuck_s:g} s on its way'
                 self._come_to(Outcome.FAILED, reason, now_ns)
             elif not drives and now_ns - self._call_ns > self._plan.work_ns:
@@ -196,10 +216,20 @@ class TaskExecution:
             self._under_way = False
             self.result = self._coming
             return [Cancel(self._call)]
+        if late:
+            state = 'the robot still moves' if _moves(now_ns, sight) else f'{self._name()} goes on'
+            self.overdue = f'{state} after the request to cancel'
         if now_ns < self._cancel_ns:
             return []
         self._cancel_ns = now_ns + CANCEL_AGAIN_NS
         return [Cancel(self._call)]
+
+    def _stuck_s(self, now_ns: int, sight: Sight) -> float:
+        """Return the limit that the robot has exceeded without moving; 0: it is not stuck."""
+        limit_ns = self._plan.stuck_ns
+        if sight.recovered_ns > self._call_ns and now_ns - sight.recovered_ns <= limit_ns:
+            limit_ns *= RECOVERY_FACTOR
+        return limit_ns / SECOND if now_ns - max(sight.moved_ns, self._call_ns) > limit_ns else 0.0
 
     def _judge(self, end: CallEnd, reason: str, now_ns: int) -> None:
         """Say what the end of a call means for the task."""
@@ -213,6 +243,9 @@ class TaskExecution:
         # The place may be out of reach, which counts against the task. That a navigator is not
         # ready, or was taken over by a person, is a matter of this robot.
         failed = not drove or end is CallEnd.ABORTED
+        if end is CallEnd.ROBOT_FAULT:
+            # Works that have succeeded are repeated, and only counted attempts bound that.
+            failed = self._call > DRIVE + 1
         self._come_to(Outcome.FAILED if failed else Outcome.HANDED_BACK, text, now_ns)
 
     def _go_on(self, now_ns: int, sight: Sight) -> list[Effect]:
@@ -244,3 +277,7 @@ class TaskExecution:
         self._call += 1
         self._under_way, self._call_ns = True, now_ns
         return [Begin(self._call)]
+
+
+def _moves(now_ns: int, sight: Sight) -> bool:
+    return now_ns - max(sight.moved_ns, sight.turned_ns) < ROLL_OUT_NS

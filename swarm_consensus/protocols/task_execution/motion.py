@@ -11,7 +11,7 @@ REST_NS = 2 * SECOND // 5
 REST_M, REST_RAD = 0.015, 0.05
 REST_SIGHTS = 3
 # What counts as progress: more than a robot sways that tries in vain.
-MOVED_M = 0.1
+MOVED_M, TURNED_RAD = 0.1, 0.25
 
 
 class Motion:
@@ -19,14 +19,16 @@ class Motion:
     Where a robot was in the last moments.
 
     :ivar moved_ns: when it was last seen to have got anywhere.
+    :ivar turned_ns: when it was last seen to have turned.
     """
 
     def __init__(self, now_ns: int) -> None:
-        self.moved_ns = now_ns
+        self.moved_ns = self.turned_ns = now_ns
         # Stamp, x, y and yaw.
         self._sights: deque[tuple[int, float, float, float]] = deque()
         self._seen_ns = now_ns
         self._from: tuple[float, float] | None = None
+        self._from_yaw = 0.0
 
     def see(self, now_ns: int, stamp_ns: int, x_m: float, y_m: float, yaw: float) -> None:
         """
@@ -46,6 +48,8 @@ class Motion:
         self._seen_ns = now_ns
         if self._from is None or math.dist(self._from, (x_m, y_m)) > MOVED_M:
             self._from, self.moved_ns = (x_m, y_m), now_ns
+        if abs(math.remainder(yaw - self._from_yaw, math.tau)) > TURNED_RAD:
+            self._from_yaw, self.turned_ns = yaw, now_ns
 
     def resting(self, now_ns: int) -> bool:
         """Return whether the robot was seen to stand still until now."""

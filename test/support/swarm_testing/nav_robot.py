@@ -79,6 +79,7 @@ class FaultyNavigator:
     - `hangs`: the robot stands, and nothing ends.
     - `deaf`: it drives on when it is told to stop, and says nothing.
     - `lies`: it says that it is there, and has not moved.
+    - `blocked`: it reports a recovery, and aborts with START_OCCUPIED once `give_up` is set.
     """
 
     def __init__(self, node: Node, body: Body) -> None:
@@ -86,6 +87,7 @@ class FaultyNavigator:
         self.goals: list[tuple[float, float]] = []
         self._node = node
         self._body = body
+        self.give_up = False
         self._fault = ''
         self._handle: Any = None
         self._begun = (0.0, 0.0)
@@ -124,7 +126,7 @@ class FaultyNavigator:
         # Executed when it has ended: nothing has to wait meanwhile.
         self._handle = handle
         self._begun = self._body.x_m, self._body.y_m
-        if self._fault not in ('hangs', 'lies'):
+        if self._fault not in ('hangs', 'lies', 'blocked'):
             self._body.aim = self.goals[-1]
 
     def _tick(self) -> None:
@@ -136,19 +138,23 @@ class FaultyNavigator:
         if self._fault == 'dead' and half:
             self.die()
         elif self._fault == 'aborts' and half:
-            self._end('abort', 'no path was found')
+            # UNKNOWN, which Jazzy does not name.
+            self._end('abort', 'no path was found', 9000)
+        elif self._fault == 'blocked':
+            handle.publish_feedback(NavigateToPose.Feedback(number_of_recoveries=1))
+            if self.give_up:
+                self._end('abort', '', 205)
         elif handle.is_cancel_requested and self._fault != 'deaf':
             self._end('canceled', '')
         elif self._fault == 'lies' or (self._body.there and self._fault != 'deaf'):
             self._end('succeed', '')
 
-    def _end(self, how: str, message: str) -> None:
+    def _end(self, how: str, message: str, code: int = 0) -> None:
         handle, self._handle, self._body.aim = self._handle, None, None
 
         def finish(goal: Any) -> NavigateToPose.Result:
             getattr(goal, how)()
-            # UNKNOWN, which Jazzy does not name.
-            return NavigateToPose.Result(error_code=9000 if message else 0, error_msg=message)
+            return NavigateToPose.Result(error_code=code, error_msg=message)
 
         handle.execute(finish)
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import math
 
+import pytest
+
 from swarm_consensus.protocols.task_execution import Duty, DutySettings, Motion
 from swarm_consensus.protocols.task_execution.duty import SECOND
 
@@ -20,9 +22,12 @@ def test_an_empty_battery_has_to_be_charged_first() -> None:
 
 def test_batteries_in_per_cent_or_in_ampere_hours_are_understood() -> None:
     duty = Duty(DutySettings())
-    duty.battery(0, 80.0, math.nan, math.nan)
-    duty.battery(0, 0.9, math.nan, math.nan)
+    for percentage in (80.0, 40.0, 5.0, 0.9):
+        duty.battery(0, percentage, math.nan, math.nan)
     assert 'its battery is at 1%' in duty.refusal(0)
+    # After a silence it may be another driver.
+    duty.battery(61 * SECOND, 0.9, math.nan, math.nan)
+    assert duty.refusal(61 * SECOND) == ''
     other = Duty(DutySettings())
     other.battery(0, math.nan, 1.0, 10.0)
     assert 'its battery is at 10%' in other.refusal(0)
@@ -62,6 +67,7 @@ def test_a_robot_rests_only_where_it_was_seen_to() -> None:
     assert not seen(0.0, 0.2)
     assert seen(0.0, 0.5)
     assert not seen(0.1, 1.0) and not seen(0.0, 1.0, turn=0.5)
+    assert now_ns - motion.turned_ns < SECOND
     assert seen(0.0, 0.5)
     # The same transform again, or none, is no news of the robot.
     motion.see(now_ns + SECOND, now_ns, 0.0, 0.0, 0.0)
@@ -69,3 +75,30 @@ def test_a_robot_rests_only_where_it_was_seen_to() -> None:
     before_ns = motion.moved_ns
     seen(0.5, 1.0)
     assert motion.moved_ns > before_ns
+
+
+@pytest.mark.parametrize('odd', [[1.004] * 100, [95.0], [255.0] * 5, [math.inf] * 5, [0.0], [-1.0]])
+def test_odd_readings_have_no_lasting_effect(odd: list[float]) -> None:
+    duty = Duty(DutySettings())
+    for percentage in [*odd, 0.4] * 5:
+        duty.battery(0, percentage, 0.0, 0.0)
+        assert not duty.needs_charge
+    assert duty.refusal(0) == ''
+
+
+@pytest.mark.parametrize(
+    ('unit', 'fields', 'refusal'),
+    [
+        ('auto', (0.0, 1.0, 10.0), 'at 10%'),
+        ('auto', (0.0, 0.0, 10.0), 'unset'),
+        ('auto', (math.nan, 0.0, 10.0), 'unset'),
+        ('percent', (1.0, 0.0, 0.0), 'at 1%'),
+        ('fraction', (80.0, 0.0, 0.0), 'invalid'),
+    ],
+)
+def test_only_filled_battery_fields_count_and_a_given_unit_holds(
+    unit: str, fields: tuple[float, float, float], refusal: str
+) -> None:
+    duty = Duty(DutySettings(unit=unit))
+    duty.battery(0, *fields)
+    assert refusal in duty.refusal(0)

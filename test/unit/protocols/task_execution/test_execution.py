@@ -87,6 +87,7 @@ def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
     ('end', 'outcome'),
     [
         (CallEnd.ABORTED, Outcome.FAILED),
+        (CallEnd.ROBOT_FAULT, Outcome.HANDED_BACK),
         (CallEnd.REJECTED, Outcome.HANDED_BACK),
         (CallEnd.CANCELLED, Outcome.HANDED_BACK),
         (CallEnd.LOST, Outcome.HANDED_BACK),
@@ -105,7 +106,9 @@ def test_no_work_is_begun_where_the_navigator_did_not_get_there(
     assert play.result == Result(outcome, f'the navigator {end.value}: a wall')
 
 
-@pytest.mark.parametrize('end', [end for end in CallEnd if end is not CallEnd.SUCCEEDED])
+@pytest.mark.parametrize(
+    'end', [CallEnd.REJECTED, CallEnd.ABORTED, CallEnd.CANCELLED, CallEnd.LOST]
+)
 def test_a_work_that_does_not_succeed_is_a_failure(end: CallEnd) -> None:
     play = Play(WORKS)
     play.go(THERE)
@@ -195,3 +198,54 @@ def test_work_waits_for_its_window_and_takes_its_time() -> None:
     late.end(DRIVE, CallEnd.SUCCEEDED)
     late.go(THERE)
     assert late.result == Result(Outcome.FAILED, 'it was too late to begin the work')
+
+
+def at_call(call: int) -> Play:
+    play = Play(WORKS)
+    play.go(THERE)
+    for earlier in range(call):
+        play.end(earlier, CallEnd.SUCCEEDED)
+        play.go(THERE)
+    return play
+
+
+@pytest.mark.parametrize('call', [DRIVE, 1])
+@pytest.mark.parametrize('end', [CallEnd.ABORTED, CallEnd.CANCELLED, CallEnd.LOST])
+def test_a_robot_keeps_its_task_while_it_is_seen_moving(call: int, end: CallEnd) -> None:
+    play = at_call(call)
+    play.end(call, end)
+    play.go(ON_ITS_WAY, 60.0)
+    for _ in range(10):
+        play.go(replace(ON_ITS_WAY, turned_ns=play.now_ns), 1.0)
+    assert play.result is None and 'still moves' in play.execution.overdue
+    play.go(THERE)
+    assert play.result is not None
+
+
+@pytest.mark.parametrize('taken_over', [False, True])
+def test_a_robot_that_is_not_seen_or_has_another_goal_gives_its_task_up(taken_over: bool) -> None:
+    play = at_call(DRIVE)
+    play.end(DRIVE, CallEnd.CANCELLED)
+    for _ in range(3):
+        moving = replace(ON_ITS_WAY, moved_ns=play.now_ns, taken_over=True)
+        play.go(moving if taken_over else replace(ON_ITS_WAY, way_m=None), 1.0)
+    assert play.result is not None
+
+
+@pytest.mark.parametrize(('call', 'outcome'), [(1, Outcome.HANDED_BACK), (2, Outcome.FAILED)])
+def test_a_missing_server_counts_only_after_work_was_done(call: int, outcome: Outcome) -> None:
+    play = at_call(call)
+    play.end(call, CallEnd.ROBOT_FAULT)
+    play.go(THERE)
+    assert play.result is not None and play.result.outcome is outcome
+
+
+@pytest.mark.parametrize(('recoveries', 'limit_s'), [(0, 30), (4, 70), (1000, 300)])
+def test_recoveries_extend_the_stuck_timeout_up_to_a_limit(recoveries: int, limit_s: int) -> None:
+    play = at_call(DRIVE)
+    stands = replace(THERE, way_m=5.0)
+    for number in range(limit_s // 10):
+        assert play.go(stands, 10.0) == []
+        if number < recoveries:
+            stands = replace(stands, recovered_ns=play.now_ns)
+    assert play.go(stands) == [Cancel(DRIVE)]
