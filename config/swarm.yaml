@@ -720,7 +720,8 @@ worker:
   #work_timeout: 600.0
   # How close the robot must come to the place of a task. Between 0.01 and 100 m.
   #place_tolerance: 1.0
-  # A robot that has not moved for so long on its way gives the task up. Between 1 and 3600 s.
+  # A robot gives the task up if for so long it has not moved and Nav2 has started no recovery.
+  # Between 1 and 3600 s.
   #stuck_timeout: 30.0
   # How long the robot takes no tasks after one that it could not carry out. Doubles up to 60 s with
   # each further one. Between 0 and 60 s.
@@ -730,6 +731,9 @@ worker:
   #battery_reserve: 0.2
   # Share of a full battery at which it takes tasks again. Between 0 and 1.
   #battery_charged: 0.5
+  # Unit of `percentage` in `battery_state`: `fraction` (0 to 1), `percent` (0 to 100), or `auto`,
+  # which infers it from the readings. One of auto, fraction, percent.
+  #battery_unit: auto
   # How far it gets on a full battery. It bids only for what is in reach. 0: not known. Between 0
   # and 1000000000 m.
   #battery_range: 0.0
