@@ -1,0 +1,58 @@
+"""nav2_gated.launch.py moves Nav2's publishers to the gate, and leaves its inner chain alone."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+import rclpy
+
+pytest.importorskip('launch_ros', reason='launch_ros comes only with a ROS 2 installation')
+
+from launch import LaunchDescription, LaunchService
+from launch.actions import IncludeLaunchDescription, RegisterEventHandler
+from launch.event_handlers import OnProcessStart
+from launch.launch_description_sources import PythonLaunchDescriptionSource
+
+TOPICS = {
+    'controller_server': '/robot_1/cmd_vel_nav',
+    'collision_monitor': '/robot_1/cmd_vel_in',
+    'docking_server': '/robot_1/cmd_vel_in',
+    'following_server': '/robot_1/cmd_vel_in',
+}
+BRINGUP = f"""\
+from launch import LaunchDescription
+from launch.conditions import IfCondition
+from launch.substitutions import LaunchConfiguration as Value
+from launch_ros.actions import Node, PushROSNamespace
+
+def generate_launch_description():
+    own = {{'controller_server': [('cmd_vel', 'cmd_vel_nav')]}}
+    push = PushROSNamespace(Value('namespace'), condition=IfCondition(Value('use_namespace')))
+    nodes = [Node(executable='true', name=n, remappings=own.get(n)) for n in {list(TOPICS)}]
+    return LaunchDescription([push, *nodes])
+"""
+
+
+@pytest.mark.usefixtures('ros_environment')
+def test_only_the_publishers_to_the_base_are_remapped(repository: Path, tmp_path: Path) -> None:
+    bringup = tmp_path / 'bringup.launch.py'
+    bringup.write_text(BRINGUP)
+    commands: list[list[str]] = []
+    started = OnProcessStart(on_start=lambda event, _: commands.append(event.cmd))
+    example = IncludeLaunchDescription(
+        PythonLaunchDescriptionSource(str(repository / 'launch' / 'nav2_gated.launch.py')),
+        launch_arguments={'namespace': 'robot_1', 'bringup': str(bringup)}.items(),
+    )
+    service = LaunchService(noninteractive=True)
+    service.include_launch_description(LaunchDescription([RegisterEventHandler(started), example]))
+    assert service.run() == 0
+    found = {}
+    context = rclpy.Context()
+    rclpy.init(context=context)
+    for command in commands:
+        node = rclpy.create_node('unnamed', context=context, cli_args=command[1:])
+        found[node.get_name()] = node.resolve_topic_name('cmd_vel')
+        node.destroy_node()
+    context.shutdown()
+    assert found == TOPICS
