@@ -94,11 +94,14 @@ def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
 
     Each answer is true, so a robot that one of them has not heard may stand in another one.
     """
+    from swarm_consensus.protocols.stop import HELD
+
     robots: dict[str, RobotMotion] = {}
     for answer in answers:
         for each in answer.robots:
             known = robots.get(each.robot)
-            if known is None or known.motion is None:
+            # In a swarm with an older release, only the held robot itself knows of its hold.
+            if known is None or known.motion is None or each.reason.startswith(HELD):
                 robots[each.robot] = each
     lines = []
     at_rest = bool(robots)

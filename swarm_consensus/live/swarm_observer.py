@@ -29,6 +29,7 @@ from swarm_consensus.live.graph import topics_of
 from swarm_consensus.msg import Belief, Decision, StopState, SwarmStatus, WorkerState
 from swarm_consensus.nodes.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.nodes.convert import decision_from_message, stamp_to_ns, status_from_message
+from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
 from swarm_consensus.views.values import MissionLine, ObjectLine, Snapshot, TaskLine, Work
@@ -79,6 +80,7 @@ class _Station:
     :param odom_m: where its robot's odometry has it, in `odom_frame`; None: not heard of yet.
     :param worker_m: where it says that it is, for tasks; `worker_s` is when, of a steady clock.
     :param stops: that hold there.
+    :param hold: why the robot must not move; '': it may.
     """
 
     namespace: str
@@ -92,6 +94,7 @@ class _Station:
     worker_m: Place | None = None
     worker_s: float = -math.inf
     stops: tuple[str, ...] = ()
+    hold: str = ''
 
 
 class SwarmObserver:
@@ -158,8 +161,10 @@ class SwarmObserver:
             others = self._running().keys() - {self._swarm}
             picture = self._picture.look(time.monotonic_ns(), sorted(others))
             since = time.monotonic() - ENDED_S
-            stops = {stop for each in self._ours() if each.heard_s >= since for stop in each.stops}
-        return replace(picture, places=self.places(), stops=tuple(sorted(stops)))
+            heard = [each for each in self._ours() if each.heard_s >= since]
+            stops = {stop for each in heard for stop in each.stops}
+            alarms = picture.alarms + hold_alarms({each.robot: each.hold for each in heard})
+        return replace(picture, places=self.places(), stops=tuple(sorted(stops)), alarms=alarms)
 
     def namespace_of(self, robot: str) -> str:
         """Return the namespace of a robot of the swarm; '': it was never heard."""
@@ -328,6 +333,7 @@ class SwarmObserver:
     def _on_stop(self, station: _Station, message: StopState) -> None:
         with self._lock:
             station.stops = tuple(message.stops)
+            station.hold = message.reason
 
     def _on_odom(self, station: _Station) -> Callable[[Odometry], None]:
         def take(message: Odometry) -> None:

@@ -1,22 +1,28 @@
 """
 Stops of all robots in consensus_node: services `stop` and `release_stop`, and `stop_button`.
 
-By `stop_state` a velocity gate is told whether the robot may move; by `gate_state` it answers.
+By `stop_state` a velocity gate is told whether the robot may move; by `gate_state` it answers,
+and by `gate_hold` it reports the holds that it decides by itself.
 """
 
 from __future__ import annotations
 
 from typing import ClassVar
 
+from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
-from std_msgs.msg import Bool
+from std_msgs.msg import Bool, String
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import GateState, RobotMotion, StopState
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 from swarm_consensus.protocols.stop import Motion, parse_stop
+from swarm_consensus.protocols.stop.button import PRESSED, StopButton
+from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.stop_events import (
+    ButtonUpdate,
     GateUpdate,
     ReleaseRequest,
     ReleaseResponse,
@@ -25,9 +31,13 @@ from swarm_consensus.runtime.stop_events import (
 )
 from swarm_consensus.srv import ReleaseStop, Stop
 
-# Of requests whose response nobody waits for.
+# Key of fire-and-forget requests.
 NO_KEY = 0
 BUTTON_DEPTH = 10
+# Period of the search for buttons; well below the 1.5 s for which a robot is held after its boot.
+BUTTON_SEARCH_S = 0.25
+# Checks of a button's silence in each timeout, and the shortest time between two of them.
+BUTTON_CHECKS, BUTTON_CHECK_S_MIN = 10, 0.01
 
 
 class StopServices(NodePart):
@@ -37,7 +47,7 @@ class StopServices(NodePart):
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
-        self._pressed = False
+        self._gate_fault: str | None = None
         self._stopped = False
         self._refused = ''
         self._serve(Stop, 'stop', self._on_stop)
@@ -51,20 +61,50 @@ class StopServices(NodePart):
                 durability=DurabilityPolicy.TRANSIENT_LOCAL,
             ),
         )
-        reliable = ReliabilityPolicy.RELIABLE
-        self._subscribe(
-            Bool,
-            'stop_button',
-            self._on_button,
-            QoSProfile(depth=BUTTON_DEPTH, reliability=reliable),
+        newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+        self._subscribe(GateState, 'gate_state', self._on_gate, newest)
+        self._subscribe(String, 'gate_hold', self._on_gate_hold, newest)
+        self._connect_button(context.values['stop_button_timeout'])
+
+    def _connect_button(self, timeout_s: float) -> None:
+        self._button = StopButton(timeout_s)
+        qos = QoSProfile(depth=BUTTON_DEPTH, reliability=ReliabilityPolicy.RELIABLE)
+        self._subscribe(Bool, 'stop_button', self._on_button, qos)
+        self._button_states = StateSubscriptions(
+            self._node, Bool, 'stop_button', self._on_button, qos, self._group, BUTTON_SEARCH_S
         )
-        self._subscribe(
-            GateState, 'gate_state', self._on_gate, QoSProfile(depth=1, reliability=reliable)
-        )
+        self._destroyers.append(self._button_states.destroy)
+        if timeout_s:
+            period_s = max(timeout_s / BUTTON_CHECKS, BUTTON_CHECK_S_MIN)
+            timer = self._node.create_timer(
+                period_s,
+                lambda: self._check_button(period_s),
+                callback_group=self._group,
+                clock=Clock(clock_type=ClockType.STEADY_TIME),
+            )
+            self._destroyers.append(lambda: self._node.destroy_timer(timer))
+
+    def begin(self, driver: Driver) -> None:
+        """Apply what the button has reported while the node was inactive."""
+        super().begin(driver)
+        self._stopped = False
+        if self._button.awaited:
+            driver.put(ButtonUpdate(awaited=True))
+        if self._button.pressed:
+            self._call_stop(PRESSED)
+        self._enforce_button()
+
+    def end(self) -> None:
+        """Forget a press that has had its stop, so that the next activation does not repeat it."""
+        super().end()
+        self._button.pressed = False
 
     def deliver(self, output: StopNotification) -> None:
         """Publish whether this robot may move."""
-        self._stopped = bool(output.stops)
+        self._stopped = bool(output.stops) and output.order.held
+        if self._enforce_button():
+            # The notification of the new stop follows; the gate must not open in between.
+            return
         self._states.publish(
             StopState(
                 held=output.order.held,
@@ -77,12 +117,41 @@ class StopServices(NodePart):
 
     def _on_button(self, message: Bool) -> None:
         """Stop when the button is pressed, and again if it still is after a release."""
+        was_pressed, was_awaited = self._button.pressed, self._button.awaited
+        self._button.receive(message.data)
+        if message.data and not (was_pressed and self._stopped):
+            self._call_stop(PRESSED)
+        if was_awaited and self._driver is not None:
+            self._driver.put(ButtonUpdate(awaited=False))
+
+    def _check_button(self, period_s: float) -> None:
+        # Periods are counted, not clock time: a stall of this process is no silence of the button.
+        before = self._button_demand()
+        self._button.pass_time(period_s)
+        # A stop of its own, even during another one, whose release must not end it.
+        if not before and (demand := self._button_demand()):
+            self._call_stop(demand)
+
+    def _button_demand(self) -> str:
+        latched = self._button_states.latched
+        return self._button.demand(latched is not None and latched.data)
+
+    def _enforce_button(self) -> bool:
+        """Call a stop if the button demands one and none holds; returns whether that was so."""
+        demand = '' if self._stopped else self._button_demand()
+        if demand:
+            self._call_stop(demand)
+        return bool(demand)
+
+    def _call_stop(self, reason: str) -> None:
         driver = self._driver
-        if driver is None:
-            return
-        if message.data and not (self._pressed and self._stopped):
+        if driver is not None:
+            self._stopped = True
             driver.put(StopRequest(NO_KEY, stop=True, timeout_ns=0))
-        self._pressed = message.data
+            self._node.get_logger().warning(reason)
+
+    def _on_gate_hold(self, message: String) -> None:
+        self._gate_fault = message.data
 
     def _on_gate(self, message: GateState) -> None:
         driver = self._driver
@@ -96,7 +165,9 @@ class StopServices(NodePart):
                 self._node.get_logger().warning(self._refused)
             motion = Motion.UNKNOWN
         silence_ns = duration_ns(message.silence)
-        driver.put(GateUpdate(message.incarnation, message.hold, motion, silence_ns))
+        driver.put(
+            GateUpdate(message.incarnation, message.hold, motion, silence_ns, self._gate_fault)
+        )
 
     async def _on_stop(self, request: Stop.Request, response: Stop.Response) -> Stop.Response:
         timeout_ns = duration_ns(request.timeout)

@@ -2,7 +2,8 @@
 velocity_gate: lets velocities of the controller through to the base, or holds the robot at rest.
 
 It holds from its start until the robot's consensus_node says that no stop holds, and whenever that
-node is silent. A velocity that is no number, or a second publisher behind the gate, hold it, too.
+node is silent. An invalid velocity, a second publisher behind the gate, or a type that it cannot
+follow hold the robot, too. It reports each such hold on `gate_hold`.
 """
 
 from __future__ import annotations
@@ -19,19 +20,22 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
+from std_msgs.msg import String
 
 from swarm_consensus.composition.gate_parameters import SILENCE_S_MIN, VELOCITY_GATE_PARAMETERS
 from swarm_consensus.msg import GateState, StopState
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.protocols.stop import GateOrder, VelocityGate
+from swarm_consensus.nodes.velocity_topics import VelocityTopics, twist_of
+from swarm_consensus.protocols.stop import GateOrder, Motion, VelocityGate
 
 # While the gate is shut, the base gets a zero so often; every other time consensus_node is told.
 PERIOD_S = 0.05
 # Future is a generic class only from Kilted on, where Nav2 sends TwistStamped.
 STAMPED = hasattr(Future, '__class_getitem__')
-NOT_SAID = 'consensus_node has not said yet whether a stop holds'
+# Periods between two checks of the velocity types.
+FOLLOW_TICKS = 5
 
 
 class VelocityGateNode(ManagedNode):
@@ -51,10 +55,9 @@ class VelocityGateNode(ManagedNode):
         self._entities: list[Callable[[], object]] = []
         self._active = False
         self._ticks = 0
-        self._order_reason = NOT_SAID
-        # Why the gate is shut, whatever consensus_node says, and what people were told last.
-        self._bad_velocity = ''
-        self._intruder = ''
+        self._order_reason = ''
+        self._bypass = ''
+        # The reason that was logged last.
         self._told = ''
 
     # -- lifecycle --------------------------------------------------------------------------------
@@ -64,8 +67,7 @@ class VelocityGateNode(ManagedNode):
         silence = values['silence']
         if 0.0 < silence < SILENCE_S_MIN:
             raise StartError(f'silence is {silence:g} s, must be 0 or at least {SILENCE_S_MIN} s')
-        self._stamped = {'twist': False, 'twist_stamped': True}.get(values['message'], STAMPED)
-        kind = TwistStamped if self._stamped else Twist
+        stamped = {'twist': False, 'twist_stamped': True}.get(values['message'], STAMPED)
         self._silence = silence
         self._gate = VelocityGate(
             int(silence * 1000), values['linear_at_rest'], values['angular_at_rest']
@@ -78,9 +80,12 @@ class VelocityGateNode(ManagedNode):
             reliability=ReliabilityPolicy.RELIABLE,
             durability=DurabilityPolicy.TRANSIENT_LOCAL,
         )
-        self._base = self._advertise(kind, 'cmd_vel', reliable)
+        self._velocities = VelocityTopics(
+            self, TwistStamped if stamped else Twist, values['message'] != 'auto', self._on_velocity
+        )
+        self._entities.append(self._velocities.destroy)
         self._states = self._advertise(GateState, 'gate_state', reliable)
-        self._subscribe(kind, 'cmd_vel_in', self._on_velocity, newest)
+        self._holds = self._advertise(String, 'gate_hold', reliable)
         self._subscribe(Odometry, 'odom', self._on_odometry, newest)
         self._subscribe(StopState, 'stop_state', self._on_order, latched)
         # On the machine's clock: a robot has to stop while a simulated one stands still, too.
@@ -104,6 +109,7 @@ class VelocityGateNode(ManagedNode):
 
     def activate(self) -> None:
         self._active = True
+        self._ticks = 0
         self._tick()
 
     def deactivate(self) -> None:
@@ -118,47 +124,40 @@ class VelocityGateNode(ManagedNode):
     # -- what comes in ----------------------------------------------------------------------------
 
     def _on_velocity(self, message: Twist | TwistStamped) -> None:
-        twist = message.twist if self._stamped else message
-        parts = [getattr(each, axis) for each in (twist.linear, twist.angular) for axis in 'xyz']
-        self._bad_velocity = ''
-        if not all(map(math.isfinite, parts)):
-            self._bad_velocity = f'the controller sends a velocity that is no number: {parts}'
+        assert self._gate is not None
+        self._gate.command(*_speeds(twist_of(message)), _now_ms())
         if self._reason():
             self._look()
         elif self._active:
-            self._base.publish(message)
+            self._velocities.send(message)
 
     def _on_odometry(self, message: Odometry) -> None:
         assert self._gate is not None
-        twist = message.twist.twist
-        linear = math.hypot(twist.linear.x, twist.linear.y, twist.linear.z)
-        angular = math.hypot(twist.angular.x, twist.angular.y, twist.angular.z)
-        self._gate.measure(linear, angular, _now_ms())
+        at, turn = message.pose.pose.position, message.pose.pose.orientation
+        pose = at.x, at.y, at.z, turn.x, turn.y, turn.z, turn.w
+        stamp_ms = message.header.stamp.sec * 1000 + message.header.stamp.nanosec // 1_000_000
+        self._gate.measure(*_speeds(message.twist.twist), _now_ms(), pose, stamp_ms)
 
     def _on_order(self, message: StopState) -> None:
         assert self._gate is not None
         order = GateOrder(message.held, message.incarnation, message.hold)
         changed = order != self._gate.order
         self._gate.obey(order, _now_ms())
-        self._order_reason = message.reason
+        self._order_reason = (message.reason or 'stop_state says so') if message.held else ''
         if changed:
             self._look()
             self._report()
 
     # -- the gate ---------------------------------------------------------------------------------
 
+    def _fault(self) -> str:
+        """Return why the gate is shut by its own decision; '': it is not."""
+        assert self._gate is not None
+        return self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
+
     def _reason(self) -> str:
         """Return why the gate is shut; '': it is open."""
-        assert self._gate is not None
-        if self._intruder or self._bad_velocity:
-            return self._intruder or self._bad_velocity
-        if self._gate.is_open(_now_ms()):
-            return ''
-        if self._gate.order.held:
-            return self._order_reason
-        if not self._gate.is_answered:
-            return NOT_SAID
-        return f'consensus_node has been silent for {self._silence:g} s'
+        return self._fault() or self._order_reason
 
     def _look(self) -> None:
         """Hold the robot while the gate is shut, and tell people why when that changes."""
@@ -167,7 +166,7 @@ class VelocityGateNode(ManagedNode):
             self._halt()
         if reason != self._told and self._active:
             self._told = reason
-            if self._intruder or self._bad_velocity:
+            if self._bypass or self._velocities.broken:
                 self.get_logger().error(f'the robot is held: {reason}')
             elif reason:
                 self.get_logger().warning(f'the robot is held: {reason}')
@@ -175,49 +174,49 @@ class VelocityGateNode(ManagedNode):
                 self.get_logger().info('the robot may move')
 
     def _halt(self) -> None:
-        if not self._active:
-            return
-        zero = TwistStamped() if self._stamped else Twist()
-        if self._stamped:
-            zero.header.stamp = self.get_clock().now().to_msg()
-        self._base.publish(zero)
+        if self._active:
+            self._velocities.send(Twist())
 
     def _tick(self) -> None:
         if not self._active:
             return
+        if not self._ticks % FOLLOW_TICKS:
+            self._follow_types()
         self._ticks += 1
         if self._ticks % 2:
-            self._find_intruders()
+            self._bypass = self._velocities.bypass()
             self._report()
         self._look()
 
     def _report(self) -> None:
         if self._active and self._gate is not None:
             order = self._gate.order
-            motion = int(self._gate.motion(_now_ms()))
+            motion = self._gate.motion(_now_ms())
+            if motion is Motion.AT_REST and self._bypass:
+                # AT_REST promises that the robot stays at rest, which the gate cannot enforce now.
+                motion = Motion.UNKNOWN
+            self._holds.publish(String(data=self._fault()))
             self._states.publish(
                 GateState(
                     incarnation=order.incarnation,
                     hold=order.hold,
-                    motion=motion,
+                    motion=int(motion),
                     silence=self._silence,
                 )
             )
 
-    def _find_intruders(self) -> None:
-        """Look who else publishes to the base."""
-        own = self.get_name(), self.get_namespace()
-        others = sorted(
-            f'{each.node_namespace.rstrip("/")}/{each.node_name}'
-            for each in self.get_publishers_info_by_topic(self._base.topic_name)
-            if (each.node_name, each.node_namespace) != own
-        )
-        self._intruder = ''
-        if others:
-            self._intruder = (
-                f'{", ".join(others)} also publishes on {self._base.topic_name}, behind the gate: '
-                'have it publish on cmd_vel_in'
-            )
+    def _follow_types(self) -> None:
+        known = self._velocities.mismatches
+        self._velocities.follow()
+        for mismatch in self._velocities.mismatches:
+            if mismatch not in known:
+                self.get_logger().error(f'velocities are lost: {mismatch}')
+
+
+def _speeds(twist: Twist) -> tuple[float, float]:
+    """Return the linear speed in m/s and the angular speed in rad/s."""
+    linear, angular = twist.linear, twist.angular
+    return math.hypot(linear.x, linear.y, linear.z), math.hypot(angular.x, angular.y, angular.z)
 
 
 def _now_ms() -> int:

@@ -31,7 +31,8 @@ class RobotMotion:
     How a robot of the swarm moves.
 
     :param motion: None: it was not heard.
-    :param reason: why it is not at rest, or not known to be, in words.
+    :param reason: why it is not at rest, or not known to be, in words. It begins with `held` if
+        something other than a stop holds the robot.
     """
 
     robot: str
@@ -91,12 +92,21 @@ class GateUpdate(FeatureInput):
     :param incarnation: boot of the order that it obeys.
     :param hold: of that order.
     :param silence_ns: how long the robot may move without a majority; 0: for ever.
+    :param fault: why the gate holds the robot by itself; '': it does not; None: it does not say.
     """
 
     incarnation: int
     hold: int
     motion: Motion
     silence_ns: int
+    fault: str | None = None
+
+
+@value
+class ButtonUpdate(FeatureInput):
+    """Whether this robot waits for the first message of a stop button that must keep publishing."""
+
+    awaited: bool
 
 
 @value

@@ -20,8 +20,10 @@ from swarm_consensus.decision.stop_releases import (
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
 from swarm_consensus.protocols.stop import (
+    HELD,
     FleetStop,
     GateOrder,
+    HoldNews,
     Motion,
     StopConfig,
     StopNews,
@@ -32,6 +34,7 @@ from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import NEVER, Feature
 from swarm_consensus.runtime.proposals import OperationKind
 from swarm_consensus.runtime.stop_events import (
+    ButtonUpdate,
     GateUpdate,
     ReleaseRequest,
     ReleaseResponse,
@@ -84,8 +87,8 @@ class StopFeature(Feature):
     """The part of a robot for stops of all robots."""
 
     requests = (ReleaseRequest,)
-    requests_at_boot = (StopRequest, GateUpdate)
-    messages = (StopNews,)
+    requests_at_boot = (StopRequest, GateUpdate, ButtonUpdate)
+    messages = (StopNews, HoldNews)
     replicated = StopReleases
     needs_disk = False
 
@@ -126,7 +129,10 @@ class StopFeature(Feature):
     # -- people and the gate ----------------------------------------------------------------------
 
     def handle(
-        self, request: StopRequest | ReleaseRequest | GateUpdate, now_ns: int, outputs: list[Output]
+        self,
+        request: StopRequest | ReleaseRequest | GateUpdate | ButtonUpdate,
+        now_ns: int,
+        outputs: list[Output],
     ) -> None:
         """Take a request in; a stop holds at once."""
         self._catch_up(now_ns)
@@ -134,8 +140,10 @@ class StopFeature(Feature):
             ours = request.incarnation == self._incarnation
             # A majority is missed for a moment whenever another robot begins to lead.
             silence = request.silence_ns and max(1, request.silence_ns // self._config.tick_ns)
-            self.fleet.gate(request.hold if ours else 0, request.motion, silence)
+            self.fleet.gate(request.hold if ours else 0, request.motion, silence, request.fault)
             self._told = None
+        elif isinstance(request, ButtonUpdate):
+            self.fleet.await_button(request.awaited)
         elif isinstance(request, StopRequest):
             if request.stop and not self._is_repeated(request.request_id):
                 stop = self.fleet.stop()
@@ -200,6 +208,8 @@ class StopFeature(Feature):
             else:
                 motion = None if robot in guests else self.fleet.motion_of(robot, since)
             reason = _GUEST if motion is None and robot in guests else _REASONS[motion]
+            if motion is not None:
+                reason = self.fleet.hold_of(robot) or reason
             found.append(RobotMotion(robot, motion, reason))
         return tuple(found)
 
@@ -238,7 +248,11 @@ class StopFeature(Feature):
     # -- the others -------------------------------------------------------------------------------
 
     def receive(
-        self, receipt: Receipt[object], message: StopNews, now_ns: int, outputs: list[Output]
+        self,
+        receipt: Receipt[object],
+        message: StopNews | HoldNews,
+        now_ns: int,
+        outputs: list[Output],
     ) -> None:
         """Take in what another robot says of stops."""
         self._catch_up(now_ns)
@@ -305,7 +319,8 @@ class StopFeature(Feature):
                 self._keep(outputs)
             news = fleet.take_news(ticked)
             if news is not None:
-                self._sender.offer(news)
+                holds_known = self._state.format >= FORMATS[HoldNews]
+                self._sender.offer(fleet.with_holds(news) if holds_known else news)
         self._tell(outputs)
 
     def _keep(self, outputs: list[Output]) -> None:
@@ -331,9 +346,11 @@ class StopFeature(Feature):
         incarnation = self._incarnation if fleet.gated else 0
         order = GateOrder(fleet.held, incarnation, fleet.hold)
         told = self._told
-        if told is not None and told.order == order and told.stops == fleet.stops:
-            return
         reason = fleet.reason if order.held else ''
+        if told is not None and told.order == order and told.stops == fleet.stops:
+            # Recordings of earlier releases have no notification for other changes of the reason.
+            if reason == told.reason or not reason.startswith(HELD):
+                return
         self._told = StopNotification(order, fleet.stops, reason)
         outputs.append(self._told)
 

@@ -37,7 +37,7 @@ from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActivity, EndKind, Pause
-from swarm_consensus.protocols.stop import StopNews
+from swarm_consensus.protocols.stop import HoldNews, StopNews
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat
@@ -62,6 +62,7 @@ NOT_NAMED_KIND = 60
 AGREEMENT_KINDS_FROM = 64
 ACCUSATION_KIND = 79
 STOP_NEWS_KIND = 80
+HOLD_NEWS_KIND = 81
 STREAM_KINDS_FROM = 88
 SHARED_KINDS_FROM = 96
 MODEL_KINDS_FROM = 104
@@ -83,6 +84,7 @@ MESSAGE_KINDS: dict[int, type[Any]] = {
     **dict(enumerate(agreement.MESSAGE_TYPES, start=AGREEMENT_KINDS_FROM)),
     ACCUSATION_KIND: Accusation,
     STOP_NEWS_KIND: StopNews,
+    HOLD_NEWS_KIND: HoldNews,
     **dict(enumerate(event_log.MESSAGE_TYPES, start=STREAM_KINDS_FROM)),
     **dict(enumerate(crdt.MESSAGE_TYPES, start=SHARED_KINDS_FROM)),
     **dict(enumerate(MODEL_MESSAGES, start=MODEL_KINDS_FROM)),
@@ -117,6 +119,7 @@ FORMATS: dict[type[Any], int] = {
     TransactionCommand: 5,
     NotNamed: 6,
     StopNews: 7,
+    HoldNews: 13,
     TaskWithDataCommand: TASK_DATA_FORMAT,
     ObjectTaskCommand: TASK_OBJECTS_FORMAT,
     **dict.fromkeys(recall.MESSAGE_TYPES, 11),
@@ -157,7 +160,7 @@ _BELIEF = {Contribution, *fusion.MESSAGE_TYPES, crdt.Delta, crdt.Digest}
 _BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
 _URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK
-_URGENT |= {KnownFormat, NotNamed, StopNews}
+_URGENT |= {KnownFormat, NotNamed, StopNews, HoldNews}
 # Of two classes the later one holds; what stands in none travels with the log.
 _CLASSES: dict[type, TrafficClass] = {
     **dict.fromkeys(_BELIEF, TrafficClass.BELIEF),

@@ -9,7 +9,9 @@ rest is never concluded from silence: it is asked, and an answer counts for a sh
 from swarm_consensus.protocols.stop.fleet_stop import FleetStop, StopConfig
 from swarm_consensus.protocols.stop.gate import GateOrder, VelocityGate
 from swarm_consensus.protocols.stop.messages import (
+    HELD,
     STOPS_MAX,
+    HoldNews,
     Motion,
     MotionReport,
     Question,
@@ -19,9 +21,11 @@ from swarm_consensus.protocols.stop.messages import (
 )
 
 __all__ = [
+    'HELD',
     'STOPS_MAX',
     'FleetStop',
     'GateOrder',
+    'HoldNews',
     'Motion',
     'MotionReport',
     'Question',

@@ -16,7 +16,11 @@ from typing import Annotated
 
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.stop.messages import (
+    HELD,
+    REASON_MAX,
     STOPS_MAX,
+    HoldNews,
+    HoldReport,
     Motion,
     Order,
     Stop,
@@ -28,6 +32,7 @@ from swarm_consensus.protocols.values import value
 _NEVER = 1 << 62
 # Before every stop.
 _NONE: Order = (-1, -1)
+_NO_MAJORITY = 'no majority of the swarm has said yet whether a stop holds'
 
 
 @value
@@ -86,6 +91,9 @@ class FleetStop:
         # What the gate says: of which hold, whether the robot is at rest, and when.
         self._gate_at = -_NEVER
         self._gate: tuple[int, Motion] = (0, Motion.UNKNOWN)
+        # None: no gate has run that reports its own holds.
+        self._gate_fault: str | None = None
+        self._button_awaited = False
         self._silence = 0
         self._informed = False
         self._step_waits = False
@@ -119,9 +127,29 @@ class FleetStop:
         return any(alone.get(s.robot, _NONE) < s.order for s in self._stops.values())
 
     @property
+    def _fault(self) -> str:
+        """Return why the gate or the button holds this robot; '': neither does."""
+        if self._button_awaited:
+            return f'{HELD} until stop_button publishes'
+        if self._gate_fault is not None and self._now >= self._gate_missing_at:
+            return f'{HELD} because velocity_gate no longer reports'
+        return f'{HELD} by velocity_gate: {self._gate_fault}' if self._gate_fault else ''
+
+    @property
+    def _gate_missing_at(self) -> int:
+        return self._gate_at + self._config.listen_ticks + 1
+
+    def hold_of(self, robot: str) -> str:
+        """Return why a robot is held, apart from stops, as last reported; '': it is not."""
+        if robot != self._config.robot:
+            return self.survey.holds.get(robot, '')
+        cut_off = self._gate_fault is not None and not (self._informed or self.alone or self.bound)
+        return self._fault[:REASON_MAX] or (f'{HELD} because {_NO_MAJORITY}' if cut_off else '')
+
+    @property
     def held(self) -> bool:
         """Return whether the robot must not move."""
-        if self.bound or self._now < self._rest_until:
+        if self.bound or self._fault or self._now < self._rest_until:
             return True
         return not (self._informed or self.alone)
 
@@ -146,7 +174,7 @@ class FleetStop:
         :param ask: a robot without a gate first asks a majority for stops, once in each boot.
         """
         self._step_waits = ask
-        if self.gated or self._stops or self._was_released:
+        if self.gated or self._stops or self._was_released or self._fault:
             return not self.held
         return self._informed or not ask
 
@@ -167,15 +195,17 @@ class FleetStop:
         """Return why the robot must not move, in words."""
         if self.bound:
             return f'stopped: {", ".join(stop.name for stop in self.stops)}'
+        if self._fault:
+            return self._fault
         if not (self._informed or self.alone):
-            return 'no majority of the swarm has said yet whether a stop holds'
+            return _NO_MAJORITY
         return 'released; the robot may move in a moment'
 
     @property
     def quiet(self) -> bool:
         """Return whether nothing depends on the time or on what the others do."""
         active = self._stops or self.unkept or self.asking or self.alone or self.gated
-        return not (active or self._needs_informants)
+        return not (active or self._gate_fault is not None or self._needs_informants)
 
     @property
     def talks(self) -> bool:
@@ -237,18 +267,25 @@ class FleetStop:
         self._look()
         return gone
 
-    def gate(self, hold: int, motion: Motion, silence_ticks: int) -> None:
+    def await_button(self, awaited: bool) -> None:
+        """Hold this robot while the state of its stop button is unknown."""
+        self._button_awaited = awaited
+        self._look()
+
+    def gate(self, hold: int, motion: Motion, silence_ticks: int, fault: str | None = None) -> None:
         """
         Note what the velocity gate of this robot says.
 
         :param hold: that it obeys; 0: it has heard of none.
         :param silence_ticks: how long the robot may move without a majority; 0: for ever.
+        :param fault: why it holds the robot by itself; '': it does not; None: it does not say.
         """
         if self._now - self._gate_at > self._config.listen_ticks:
             # Nobody has kept account of the majority.
             self._forget()
         self._gate_at = self._now
         self._gate = hold, motion
+        self._gate_fault = fault
         self._silence = silence_ticks
         self._look()
 
@@ -304,19 +341,25 @@ class FleetStop:
             due = min(due, self._gate_at + self._config.gate_ticks + 1)
             if self._now < self._rest_until:
                 due = min(due, self._rest_until)
+        if self._gate_fault is not None and self._now < self._gate_missing_at:
+            due = min(due, self._gate_missing_at)
         return max(1, due - self._now)
 
     # -- the others -------------------------------------------------------------------------------
 
-    def receive(self, news: StopNews, members: Collection[str]) -> None:
+    def receive(self, news: StopNews | HoldNews, members: Collection[str]) -> None:
         """
         Take in what another robot says.
 
         :param members: robots whose questions and reports count.
         """
+        holds = {}
+        if isinstance(news, HoldNews):
+            holds = {each.robot: each.reason for each in news.holds}
+            news = news.news
         for stop in news.stops:
             self._learn(stop)
-        self.survey.hear(news.questions, news.reports, members, self._now)
+        self.survey.hear(news.questions, news.reports, holds, members, self._now)
         if news.reports:
             self._count_informants()
         self._look()
@@ -369,3 +412,12 @@ class FleetStop:
         self._repeat_at = self._now + self._repeat_ticks
         self._repeat_ticks = min(2 * self._repeat_ticks, self._config.repeat_ticks_max)
         return StopNews(self.stops, survey.take_questions()[:STOPS_MAX], reports[:STOPS_MAX])
+
+    def with_holds(self, news: StopNews) -> StopNews | HoldNews:
+        """Add the reasons of the held robots to the result of `take_news`, if there are any."""
+        holds = tuple(
+            HoldReport(each.robot, reason)
+            for each in news.reports
+            if (reason := self.hold_of(each.robot))
+        )
+        return HoldNews(news, holds) if holds else news

@@ -7,13 +7,15 @@ again when that node is silent. Whether the robot is at rest is read from its ow
 
 from __future__ import annotations
 
+import math
+
 from swarm_consensus.protocols.stop.messages import Motion
+from swarm_consensus.protocols.stop.rest import DEFAULT_POSE, OdometryPose, RestDetector
 from swarm_consensus.protocols.values import value
 
-# Odometry that is older says nothing about now.
-ODOMETRY_MS = 500
-# The robot must be slow for so long; a wheel that turns back passes through 0.
-REST_MS = 200
+# The hold after an invalid velocity must expire: it makes the worker cancel its goal, and then no
+# valid velocity may ever follow.
+INVALID_MS = 1000
 
 
 @value
@@ -42,12 +44,10 @@ class VelocityGate:
 
     def __init__(self, silence_ms: int, linear_max: float, angular_max: float) -> None:
         self._silence_ms = silence_ms
-        self._linear_max = linear_max
-        self._angular_max = angular_max
+        self._rest = RestDetector(linear_max, angular_max)
         self._order = GateOrder(held=True, incarnation=0, hold=0)
         self._ordered_ms = 0
-        self._odometry_ms = -ODOMETRY_MS - 1
-        self._slow_since_ms: int | None = None
+        self._invalid_until_ms = 0
 
     @property
     def order(self) -> GateOrder:
@@ -58,37 +58,48 @@ class VelocityGate:
         """Take in what consensus_node says."""
         if order != self._order:
             # It may have moved since.
-            self._slow_since_ms = None
+            self._rest.restart()
         self._order = order
         self._ordered_ms = now_ms
 
-    @property
-    def is_answered(self) -> bool:
-        """Return whether the last order is for a gate; others may be older than its start."""
-        return self._order.incarnation > 0
+    def fault(self, now_ms: int) -> str:
+        """
+        Return why the gate holds the robot by its own decision; '': it does not.
 
-    def is_silent(self, now_ms: int) -> bool:
-        """Return whether consensus_node has said nothing for too long."""
-        return 0 < self._silence_ms < now_ms - self._ordered_ms
+        consensus_node answers a fault with `held`, so a fault must never depend on `held`.
+        """
+        if now_ms < self._invalid_until_ms:
+            return 'the controller sends a velocity that is no number'
+        # An order without an incarnation may be older than this gate.
+        if not self._order.incarnation:
+            return 'consensus_node has not said yet whether a stop holds'
+        if 0 < self._silence_ms < now_ms - self._ordered_ms:
+            return f'consensus_node has been silent for {self._silence_ms / 1000:g} s'
+        return ''
 
     def is_open(self, now_ms: int) -> bool:
         """Return whether velocities may pass."""
-        return self.is_answered and not self._order.held and not self.is_silent(now_ms)
+        return not (self._order.held or self.fault(now_ms))
 
-    def measure(self, linear: float, angular: float, now_ms: int) -> None:
-        """Take in how fast the robot moves; what is no number counts as moving."""
-        slow = abs(linear) <= self._linear_max and abs(angular) <= self._angular_max
-        if not slow or now_ms - self._odometry_ms > ODOMETRY_MS:
-            self._slow_since_ms = None
-        if slow and self._slow_since_ms is None:
-            self._slow_since_ms = now_ms
-        self._odometry_ms = now_ms
+    def command(self, linear: float, angular: float, now_ms: int) -> None:
+        """Take in the speeds that the controller requests."""
+        self._invalid_until_ms = 0 if math.isfinite(linear + angular) else now_ms + INVALID_MS
+        if self.is_open(now_ms):
+            self._rest.command(linear, angular, now_ms)
+
+    def measure(
+        self,
+        linear: float,
+        angular: float,
+        now_ms: int,
+        pose: OdometryPose = DEFAULT_POSE,
+        stamp_ms: int = 0,
+    ) -> None:
+        """Take in odometry; see `RestDetector.measure`."""
+        self._rest.measure(linear, angular, now_ms, pose, stamp_ms)
 
     def motion(self, now_ms: int) -> Motion:
         """Return how the robot moves."""
-        if now_ms - self._odometry_ms > ODOMETRY_MS:
+        if not self._rest.is_measured(now_ms):
             return Motion.UNKNOWN
-        since_ms = self._slow_since_ms
-        if self.is_open(now_ms) or since_ms is None or now_ms - since_ms < REST_MS:
-            return Motion.STOPPING
-        return Motion.AT_REST
+        return Motion.STOPPING if self.is_open(now_ms) else self._rest.motion()

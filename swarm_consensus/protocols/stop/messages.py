@@ -10,6 +10,9 @@ from swarm_consensus.protocols.values import value
 
 # Robots whose stops are remembered one by one; a robot that knows so many is stopped in any case.
 STOPS_MAX = 256
+# The reason of each hold that is not a stop begins with HELD, and is cut to REASON_MAX characters.
+HELD = 'held'
+REASON_MAX = 240
 
 Order = tuple[int, int]
 
@@ -98,3 +101,19 @@ class StopNews:
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
     questions: Annotated[tuple[Question, ...], Bounds(length_max=STOPS_MAX)] = ()
     reports: Annotated[tuple[MotionReport, ...], Bounds(length_max=STOPS_MAX)] = ()
+
+
+@value
+class HoldReport:
+    """Why a robot is held, apart from stops; belongs to its MotionReport in the same message."""
+
+    robot: str
+    reason: Annotated[str, Bounds(length_max=REASON_MAX)]
+
+
+@value
+class HoldNews:
+    """Replaces a StopNews with reports of held robots, so that no report loses its reason."""
+
+    news: StopNews
+    holds: Annotated[tuple[HoldReport, ...], Bounds(length_max=STOPS_MAX)]

@@ -7,7 +7,7 @@ rest stays so in any case (`StopConfig`). So however long it was on its way, it 
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 
 from swarm_consensus.protocols.stop.messages import Motion, MotionReport, Question
 
@@ -17,6 +17,7 @@ class Survey:
     The questions and reports that one robot knows.
 
     :param valid_ticks: how long after a question an answer to it counts.
+    :ivar holds: why each robot is held, apart from stops, by its newest report; '': it is not.
     """
 
     def __init__(self, robot: str, incarnation: int, valid_ticks: int) -> None:
@@ -29,6 +30,7 @@ class Survey:
         # The newest of each other robot, and when it came.
         self._questions: dict[str, tuple[Question, int]] = {}
         self._reports: dict[str, MotionReport] = {}
+        self.holds: dict[str, str] = {}
         self._reported = 0
         # What is to be said, or passed on.
         self._new_questions: dict[str, Question] = {}
@@ -63,6 +65,7 @@ class Survey:
         self,
         questions: Collection[Question],
         reports: Collection[MotionReport],
+        holds: Mapping[str, str],
         members: Collection[str],
         now: int,
     ) -> None:
@@ -85,6 +88,7 @@ class Survey:
             order = report.incarnation, report.number
             if before is None or order > (before.incarnation, before.number):
                 self._reports[robot] = self._new_reports[robot] = report
+                self.holds[robot] = holds.get(robot, '')
 
     def report(self, motion: Motion, now: int) -> MotionReport:
         """Return what this robot says of itself, to all who have asked lately."""

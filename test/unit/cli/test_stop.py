@@ -11,7 +11,14 @@ import pytest
 pytest.importorskip('rclpy', reason='the client is made of ROS entities')
 
 from swarm_consensus.cli import stop
-from swarm_consensus.client import FleetMotion, ReleasedStops, Status, SwarmClient
+from swarm_consensus.client import (
+    FleetMotion,
+    Motion,
+    ReleasedStops,
+    RobotMotion,
+    Status,
+    SwarmClient,
+)
 
 
 class MadeUp:
@@ -56,3 +63,11 @@ def test_a_release_leaves_a_stop_that_is_called_meanwhile(
     assert stop.run(parser.parse_args(['--release', '--robot', 'r1', 'r2', 'r3'])) == 0
     assert capsys.readouterr().out == 'released: r1:5#1\n'
     assert made_up.stops == {'r2:5#1'}
+
+
+def test_a_hold_is_printed_although_only_the_held_robot_knows_of_it() -> None:
+    answers = [
+        FleetMotion(False, robots=(RobotMotion('r2', Motion.RELEASED, reason),))
+        for reason in ('no stop holds', 'held by velocity_gate: bypass', 'no stop holds')
+    ]
+    assert stop.report(answers)[0][0].endswith('held by velocity_gate: bypass')

@@ -1,0 +1,53 @@
+"""
+The state of a robot's stop button.
+
+A latched button, and one that must keep publishing, report a state: no release lasts while they are
+pressed. Any other `true` is a single event, since its publisher may never send `false`.
+"""
+
+from __future__ import annotations
+
+# Time for the driver to start and for DDS to discover it; only this robot is held meanwhile.
+FIRST_MESSAGE_S = 10.0
+PRESSED = 'stop_button is pressed'
+
+
+class StopButton:
+    """
+    One button.
+
+    :param timeout_s: longer silence is a stop; 0: the button may be silent.
+    :ivar pressed: the last value received.
+    """
+
+    def __init__(self, timeout_s: float) -> None:
+        self._timeout_s = timeout_s
+        self._silent_s = 0.0
+        self._heard = False
+        self.pressed = False
+
+    def receive(self, pressed: bool) -> None:
+        """Take a message of the button."""
+        self.pressed, self._heard, self._silent_s = pressed, True, 0.0
+
+    def pass_time(self, seconds: float) -> None:
+        """Count time in which a message could have been received."""
+        self._silent_s += seconds
+
+    @property
+    def awaited(self) -> bool:
+        """Return whether the button must publish, and has not yet."""
+        return self._timeout_s > 0.0 and not self._heard
+
+    def demand(self, latched_pressed: bool) -> str:
+        """
+        Return why a stop must hold now; '': none has to.
+
+        :param latched_pressed: a latched publisher exists, and its value is `true`.
+        """
+        if latched_pressed or self._timeout_s and self.pressed:
+            return PRESSED
+        limit_s = self._timeout_s if self._heard else max(self._timeout_s, FIRST_MESSAGE_S)
+        if self._timeout_s and self._silent_s > limit_s:
+            return f'stop_button has been silent for {limit_s:g} s'
+        return ''
