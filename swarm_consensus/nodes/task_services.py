@@ -18,6 +18,7 @@ from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
 from swarm_consensus.nodes import task_convert
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.tasks import AddTaskAtObject, Operation
 from swarm_consensus.protocols.tasks import AddTaskWithData as AddWithData
@@ -88,6 +89,12 @@ class TaskServices(NodePart):
         self._events = self._advertise(TaskState, 'task_events', reliable(EVENTS_DEPTH))
         self._orders = self._advertise(TaskOrder, 'task_order', reliable(ORDERS_DEPTH))
         self._subscribe(WorkerState, 'worker', self._on_worker, reliable(1))
+        # During a name conflict, the state may be that of the other robot's worker.
+        on_worker = context.name_conflicts.guard_subscription(self._on_worker)
+        workers = StateSubscriptions(
+            self._node, WorkerState, 'worker', on_worker, reliable(1), self._group
+        )
+        self._destroyers.append(workers.destroy)
 
     def begin(self, driver: Driver) -> None:
         """Take in reports, and where the robot is."""

@@ -31,6 +31,7 @@ from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.simulated_time import SimulatedClock
+from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX
 from swarm_consensus.protocols.task_execution import (
@@ -163,6 +164,10 @@ class NavWorker(ManagedNode):
             BatteryState, 'battery_state', self._on_battery, BATTERY, callback_group=group
         )
         self._entities.append(lambda: self.destroy_subscription(battery))
+        latched_battery = StateSubscriptions(
+            self, BatteryState, 'battery_state', self._on_battery, BATTERY, group
+        )
+        self._entities.append(latched_battery.destroy)
         stop = self.create_subscription(
             StopState, 'stop_state', self._on_stop, STOP, callback_group=group
         )

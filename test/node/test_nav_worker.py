@@ -177,6 +177,15 @@ def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
     person.destroy()
 
 
+def test_a_battery_state_that_was_latched_before_the_start_counts(scene: Scene) -> None:
+    scene.worker.trigger_deactivate()
+    scene.worker.trigger_cleanup()
+    scene.probe.publisher(BatteryState, 'battery_state', STOP).publish(BatteryState(percentage=0.1))
+    diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
+    scene.worker.start()
+    scene.probe.wait_for(lambda: any('battery' in d.status[0].message for d in diagnostics))
+
+
 def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) -> None:
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     battery = scene.probe.publisher(BatteryState, 'battery_state')

@@ -14,7 +14,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.live.listener import Listener
-from swarm_consensus.msg import GateState, RobotMotion, StopState
+from swarm_consensus.msg import GateState, RobotMotion, StopState, WorkerState
 from swarm_consensus.nodes.velocity_topics import twist_of
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.srv import ReleaseStop
@@ -103,6 +103,11 @@ def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, rob
     button.publish(Bool(data=False))
     robot.wait_for(lambda: release(robot, states[-1]) or not states[-1].stops)
     robot.wait_for(lambda: other.publish(Bool(data=True)) or states[-1].stops)
+
+
+def test_a_worker_may_publish_with_best_effort(processes, robot):
+    RobotProcesses(processes, 1).start_all()
+    robot.wait_for_subscriber(robot.publisher(WorkerState, 'worker', BEST_EFFORT))
 
 
 def test_the_silence_of_a_button_with_a_timeout_is_a_stop(processes, robot):
