@@ -38,7 +38,7 @@ SPAN = re.compile(r'`([^`\n]+)`')
 
 # Options that belong to ROS, and names that come from elsewhere or that an example makes up.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}
-MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'search_team'}
+MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
 
 
 def name_of(page: Path) -> str:
