@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+from action_msgs.msg import GoalInfo
 import rclpy.action
+
+
+def goal_id(data: bytes) -> Any:
+    """Return 16 bytes as the id message of a goal."""
+    message = GoalInfo().goal_id
+    message.uuid = list(data)
+    return message
 
 
 class ActionClient(rclpy.action.ActionClient):

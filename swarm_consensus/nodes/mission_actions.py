@@ -20,12 +20,11 @@ import uuid
 from action_msgs.msg import GoalStatus
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
-from unique_identifier_msgs.msg import UUID
 
 from swarm_consensus.event_log.files import Folder
 from swarm_consensus.missions import MissionError
 from swarm_consensus.missions.payload import pack
-from swarm_consensus.nodes.action_client import ActionClient
+from swarm_consensus.nodes.action_client import ActionClient, goal_id
 from swarm_consensus.nodes.action_types import action_of
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.message_fields import fill, plain
@@ -222,7 +221,7 @@ class _Goal:
             # In the thread of the executor: rclpy forgets an answer that comes before another
             # thread that sends is through with it. What goes wrong is raised where it is awaited.
             try:
-                future = self._client.send_goal_async(goal, self._told, UUID(uuid=list(self._id)))
+                future = self._client.send_goal_async(goal, self._told, goal_id(self._id))
             except Exception as error:  # noqa: BLE001
                 sent.append(error)
                 done.set()

@@ -9,9 +9,8 @@ from typing import Any
 
 from rclpy.action.client import ClientGoalHandle
 from rclpy.node import Node
-from unique_identifier_msgs.msg import UUID
 
-from swarm_consensus.nodes.action_client import ActionClient
+from swarm_consensus.nodes.action_client import ActionClient, goal_id
 from swarm_consensus.runtime.goal_journal import GoalJournal
 
 # A server that stays undiscovered for this long is taken to be down.
@@ -55,7 +54,7 @@ class OrphanCanceller:
                 if goal not in self._retries:
                     self._logger.info(f"cancelling a goal of '{action}' whose step has ended")
                 self._retries[goal] = now + interval, min(2 * interval, RETRY_LONGEST_S)
-                handle = ClientGoalHandle(client, UUID(uuid=list(goal)), None)
+                handle = ClientGoalHandle(client, goal_id(goal), None)
                 handle.cancel_goal_async()
                 handle.get_result_async().add_done_callback(partial(self.close, goal))
         self._absent_since = absent

@@ -170,6 +170,8 @@ def test_make_launch_and_run_find_what_is_named(page: Path) -> None:
     }
     for file, rest in re.findall(r'ros2 launch swarm_consensus (\S+)(.*)', code):
         assert (ROOT / 'launch' / file).is_file(), file
+        if file == 'nav2_gated.launch.py':
+            rest = rest.replace(' map:=', ' ')  # declared by Nav2's bringup
         assert set(re.findall(r'(\w+):=', rest)) <= arguments, rest
     cmake = (ROOT / 'CMakeLists.txt').read_text()
     for name in re.findall(r'ros2 run swarm_consensus (\w+)', code):
