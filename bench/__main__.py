@@ -21,6 +21,7 @@ from typing import Any
 MODULES = (
     'inference',
     'detection',
+    'detector_worlds',
     'tracking',
     'objects',
     'decision',

@@ -1,178 +1,132 @@
-"""
-How the network learns from views: changed pictures, which cell answers for which thing, the loss.
-
-In a first cycle the network learns from pictures of half the size, which cost a quarter. In a
-second one it learns the edges of things, mostly from parts of pictures, as the rest is walls.
-"""
+"""The training loop of the detector: augmentation, optimizer and loss."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 import numpy as np
+from PIL import Image
 import torch
 from torch import Tensor, nn
 
-from swarm_consensus.demo.object_detector.network import CELL, SIDE, STRIDE, Network, centres
-from swarm_consensus.demo.object_detector.views import IGNORED, NOTHING, SIDE_MIN, Views
+from swarm_consensus.demo.object_detector.network import CELL, SIDE, Network, centres
+from swarm_consensus.demo.object_detector.views import (
+    HEIGHT,
+    IGNORED,
+    NOTHING,
+    SIDE_MIN,
+    WIDTH,
+    Views,
+)
 from swarm_consensus.simulation.embedded.arena import LABELS
 
-BATCH = 8
-# Of the first and second cycle, each with half of the steps.
-RATES = 4e-3, 2e-3
-DECAY, GROWING = 1e-3, 0.1
-# Height and width of parts, and how often the second cycle has whole or small pictures instead.
-PART = 128, 160
-WHOLE_SHARE, SMALL_SHARE = 0.2, 0.15
-# How often pictures are those of a coarser camera, are noisy, or leave a part of the input gray.
-COARSE, NOISY, PADDED = 0.35, 0.25, 0.15
-# Of the coarsest pictures, those of the default size of sim_node, as a share of those here.
+# Images per batch, and their width and height. Crops leave out most of the background.
+CROPS, WHOLE = (16, (160, 112)), (6, (WIDTH, HEIGHT))
+WHOLE_SHARE = 0.25
+ADAM_RATE, MUON_RATE, MOMENTUM, DECAY = 3e-3, 0.02, 0.9, 0.02
+WARM_UP_STEPS = 100
+# Shares of the images that get a lower resolution, noise, or the gray bars of letterboxing.
+COARSE, NOISY, PADDED = 0.25, 0.2, 0.1
+# The default image size of the simulation, relative to the network's input.
 COARSEST = 0.2
-GRAY = 114 / 255
-# The cells that answer for a thing: around its middle, in shares of its size, and at least one.
-MIDDLE_SHARE, MIDDLE_PX = 0.2, 0.55 * CELL
-
-Batch = tuple[Tensor, Tensor, Tensor]
+GRAY = 114
+# The cells that predict an object: around its centre, in shares of its size, and at least one.
+MIDDLE_SHARE, MIDDLE_PX = 0.15, 0.8 * CELL
 
 
-def learn(views: Views, steps: int, seed: int, said: Callable[[int, float], None]) -> Network:
+def learn(views: Views, steps: int, seed: int, report: Callable[[int, float], None]) -> Network:
     """
-    Return a network that has learned from views.
+    Train a network on views.
 
-    :param said: told the number of the step and the loss of late, now and then.
+    :param report: called every 100 steps with the step and the recent mean loss.
     """
     torch.manual_seed(seed)
     random = np.random.default_rng(seed)
-    network = Network(len(LABELS))
-    network.train()
-    small = halved(views)
-
-    def first() -> Batch:
-        return batch(small, random, 2 * COARSEST)
-
-    def second() -> Batch:
-        kind = random.random()
-        if kind < WHOLE_SHARE:
-            return batch(views, random, COARSEST)
-        if kind < WHOLE_SHARE + SMALL_SHARE:
-            return first()
-        return batch(parts(views, random), random, COARSEST)
-
-    done = 0
-    for draw, rate in zip((first, second), RATES, strict=True):
-        for loss in cycle(network, draw, steps // 2, rate):
-            done += 1
-            if done % 100 == 0:
-                said(done, loss)
+    network: Network = Network(len(LABELS)).to(memory_format=torch.channels_last)
+    trained = [each for each in network.parameters() if each.requires_grad]
+    hidden = [each for each in trained if each.ndim == 4][1:-1]
+    momenta = {weights: torch.zeros_like(weights) for weights in hidden}
+    adam = torch.optim.Adam(each for each in trained if each not in momenta)
+    mean = 0.0
+    for step in range(1, steps + 1):
+        chosen = batch(views, random, *(WHOLE if random.random() < WHOLE_SHARE else CROPS))
+        images = torch.from_numpy(chosen.pictures).permute(0, 3, 1, 2) / 255.0
+        boxes, labels = torch.from_numpy(chosen.boxes), torch.from_numpy(chosen.labels)
+        loss = loss_of(network(images), boxes, labels, centres(*images.shape[2:]))
+        network.zero_grad()
+        loss.backward()
+        nn.utils.clip_grad_norm_(network.parameters(), 10.0)
+        rate = min(step / WARM_UP_STEPS, 1.0 - step / steps)
+        adam.param_groups[0]['lr'] = rate * ADAM_RATE
+        adam.step()
+        for weights, momentum in momenta.items():
+            _muon_step(weights, momentum, rate * MUON_RATE)
+        mean += (float(loss.detach()) - mean) / min(step, 100)
+        if step % 100 == 0:
+            report(step, mean)
+    # Inference sees whole images, so batch normalization takes its statistics from those.
+    wholes = (torch.from_numpy(batch(views, random, *WHOLE).pictures) for _ in range(100))
+    torch.optim.swa_utils.update_bn((each.permute(0, 3, 1, 2) / 255.0 for each in wholes), network)
     return network
 
 
-def cycle(
-    network: Network, draw: Callable[[], Batch], steps: int, rate: float
-) -> Iterator[float]:
-    """Train at a rate that goes up to a given one and then down to 0; yields the loss of late."""
-    optimizer = torch.optim.AdamW(network.parameters(), rate, weight_decay=DECAY)
-    schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, rate, steps, pct_start=GROWING)
-    mean = 0.0
-    for step in range(steps):
-        pictures, boxes, labels = draw()
-        loss = loss_of(network(pictures), boxes, labels, centres(*pictures.shape[2:]))
-        optimizer.zero_grad()
-        loss.backward()
-        nn.utils.clip_grad_norm_(network.parameters(), 10.0)
-        optimizer.step()
-        schedule.step()
-        mean += (float(loss.detach()) - mean) / min(step + 1, 100)
-        yield mean
+def _muon_step(weights: Tensor, momentum: Tensor, rate: float) -> None:
+    """Step along the orthogonalized momentum. torch.optim.Muon does not take convolutions."""
+    momentum.lerp_(weights.grad, 1.0 - MOMENTUM)
+    update = weights.grad.lerp(momentum, MOMENTUM).flatten(1)
+    update /= update.norm() + 1e-7
+    for _ in range(5):  # Newton-Schulz iteration, with the coefficients of torch.optim.Muon
+        gram = update @ update.T
+        update = 3.4445 * update + (2.0315 * gram @ gram - 4.775 * gram) @ update
+    weights.data.mul_(1.0 - rate * DECAY).sub_(update.view(weights.shape), alpha=rate)
 
 
-def parts(views: Views, random: np.random.Generator) -> Views:
-    """Return a batch of parts of pictures, each around a thing if there is one."""
-    chosen = random.integers(0, len(views.pictures), BATCH)
-    size = np.asarray([PART[1], PART[0]])
-    pictures = np.empty((BATCH, *PART, 3), np.uint8)
-    boxes, labels = views.boxes[chosen].copy(), views.labels[chosen].copy()
-    limits = np.asarray(views.pictures.shape[2:0:-1]) - size
-    for number in range(BATCH):
-        things = np.flatnonzero(labels[number] >= 0)
-        corner = random.uniform(0.0, 1.0, 2) * limits
-        if len(things):
-            box = boxes[number, random.choice(things)]
-            corner = (box[:2] + box[2:]) / 2 - random.uniform(0.15, 0.85, 2) * size
-        left, top = np.clip(corner, 0, limits).astype(int)
-        pictures[number] = views.pictures[
-            chosen[number], top : top + PART[0], left : left + PART[1]
-        ]
-        boxes[number] -= [left, top, left, top]
-    whole = (boxes[..., 2:] - boxes[..., :2]).prod(axis=2)
-    boxes = np.clip(boxes, 0, np.tile(size, 2)).astype(np.float32)
-    sides = boxes[..., 2:] - boxes[..., :2]
-    labels[(sides.min(axis=2) < SIDE_MIN) & (labels != NOTHING)] = IGNORED
-    # Of so little, even we would not know what it is.
-    labels[(sides.prod(axis=2) < 0.25 * whole) & (labels != NOTHING)] = IGNORED
-    labels[sides.min(axis=2) <= 0.0] = NOTHING
-    return Views(pictures, boxes, labels, views.distances_m[chosen])
+def batch(views: Views, random: np.random.Generator, count: int, size: tuple[int, int]) -> Views:
+    """Return augmented crops of random views, most of them around an object."""
+    crops = Views.empty(count, size)
+    for slot, number in enumerate(random.integers(0, len(views.pictures), count)):
+        boxes, labels = views.boxes[number], views.labels[number].copy()
+        zoom = max(size[0] / WIDTH, random.uniform(0.5, 1.3))
+        window = np.asarray(size) / zoom
+        slack = np.maximum((WIDTH, HEIGHT) - window, 0.0)
+        corner = random.random(2) * slack
+        if (labels >= 0).any() and random.random() < 0.8:
+            box = random.choice(boxes[labels >= 0])
+            corner = (box[:2] + box[2:]) / 2 - random.uniform(0.15, 0.85, 2) * window
+            corner = np.clip(corner, 0.0, slack)
+        detail = random.uniform(COARSEST, 0.7) if random.random() < COARSE else 1.0
+        image = Image.fromarray(views.pictures[number]).resize(
+            (round(size[0] * detail), round(size[1] * detail)),
+            Image.Resampling.NEAREST if random.random() < 0.5 else Image.Resampling.BILINEAR,
+            (*corner, *np.minimum(corner + window, (WIDTH, HEIGHT))),
+        )
+        pixels = crops.pictures[slot]
+        pixels[:] = _recolored(image, random).resize(size, Image.Resampling.BILINEAR)
+        if random.random() < NOISY:
+            noise = random.standard_normal(pixels.shape, np.float32) * random.uniform(0.0, 30.0)
+            pixels[:] = np.clip(pixels + noise, 0, 255)
+        bar = int(random.integers(size[1] // 6)) if random.random() < PADDED else 0
+        pixels[:bar] = pixels[size[1] - bar :] = GRAY
+        boxes = (boxes - np.tile(corner, 2)) * zoom
+        area = (boxes[:, 2:] - boxes[:, :2]).prod(axis=1)
+        boxes = np.clip(boxes, (0, bar) * 2, (size[0], size[1] - bar) * 2)
+        sides = boxes[:, 2:] - boxes[:, :2]
+        unclear = sides.min(axis=1) < max(SIDE_MIN, 2.0 / detail)
+        labels[unclear | (sides.prod(axis=1) < 0.15 * area)] = IGNORED
+        labels[sides.min(axis=1) <= 0.0] = NOTHING
+        if random.random() < 0.5:
+            pixels[:] = pixels[:, ::-1]
+            boxes[:, [0, 2]] = size[0] - boxes[:, [2, 0]]
+        crops.boxes[slot], crops.labels[slot] = boxes, labels
+    return crops
 
 
-def halved(views: Views) -> Views:
-    """Return views with pictures of half the width and height."""
-    count, height, width, channels = views.pictures.shape
-    fours = views.pictures.reshape(count, height // 2, 2, width // 2, 2, channels)
-    pictures = sum(fours[:, :, n // 2, :, n % 2].astype(np.uint16) for n in range(4)) // 4
-    tiny = (views.boxes[..., 2:] - views.boxes[..., :2]).min(axis=2) < 2 * SIDE_MIN
-    return Views(
-        np.asarray(pictures, np.uint8),
-        (views.boxes / 2).astype(np.float32),
-        np.where(tiny & (views.labels >= 0), IGNORED, views.labels),
-        views.distances_m,
-    )
-
-
-def batch(views: Views, random: np.random.Generator, coarsest: float) -> Batch:
-    """
-    Return some pictures, each changed in its own way, with the boxes and labels in them.
-
-    :param coarsest: the smallest share of its width and height that a picture is reduced to before
-        it is enlarged again.
-    """
-    chosen = random.permutation(len(views.pictures))[:BATCH]
-    height, width = views.pictures.shape[1:3]
-    pictures = torch.from_numpy(views.pictures[chosen]).permute(0, 3, 1, 2).float() / 255.0
-    boxes = torch.from_numpy(views.boxes[chosen].copy())
-    flipped = torch.from_numpy(random.random(BATCH) < 0.5)
-    pictures[flipped] = pictures[flipped].flip(3)
-    boxes[flipped] = boxes[flipped][..., [2, 1, 0, 3]] * torch.tensor([-1.0, 1, -1, 1])
-    boxes[flipped] += torch.tensor([width, 0.0, width, 0.0])
-    gain = torch.from_numpy(random.uniform(0.6, 1.3, (BATCH, 3, 1, 1)).astype(np.float32))
-    gain = gain.mean(1, keepdim=True) * 0.8 + gain * 0.2
-    pictures = pictures * gain
-    part = height, width
-    size = tuple(-(-side // STRIDE) * STRIDE for side in part)
-    if random.random() < COARSE:
-        shape = _shrunk(part, random.uniform(coarsest, 1.0))
-        pictures = nn.functional.interpolate(pictures, shape, mode='area')
-    if random.random() < NOISY:
-        pictures = pictures + torch.randn(pictures.shape) * random.uniform(0.0, 0.1)
-    if random.random() < PADDED:
-        part = _shrunk(part, random.uniform(0.6, 1.0))
-    way = 'nearest' if random.random() < 0.5 else 'bilinear'
-    if pictures.shape[2:] != part:
-        way = 'area' if pictures.shape[2] > part[0] else way
-        pictures = nn.functional.interpolate(pictures, part, mode=way)
-    top, left = (int(random.integers(0, size[n] - part[n] + 1)) for n in (0, 1))
-    pictures = nn.functional.pad(
-        pictures.clamp(0.0, 1.0),
-        (left, size[1] - part[1] - left, top, size[0] - part[0] - top),
-        value=GRAY,
-    )
-    across, down = part[1] / width, part[0] / height
-    boxes = boxes * torch.tensor([across, down, across, down])
-    labels = torch.from_numpy(views.labels[chosen])
-    return pictures, boxes + torch.tensor([left, top, left, top]), labels
-
-
-def _shrunk(size: tuple[int, int], share: float) -> tuple[int, int]:
-    return round(size[0] * share), round(size[1] * share)
+def _recolored(image: Image.Image, random: np.random.Generator) -> Image.Image:
+    """Shuffle the channels and vary gain and gamma: renderers differ in their tone curves."""
+    curve = np.linspace(0.0, 1.0, 256) ** random.uniform(0.4, 1.2) * random.uniform(0.6, 1.2)
+    tables = np.clip(255 * curve * random.uniform(0.92, 1.08, (3, 1)), 0, 255).astype(np.uint8)
+    channels = image.point(tables.ravel().tolist()).split()
+    return Image.merge('RGB', [channels[number] for number in random.permutation(3)])
 
 
 def loss_of(answers: Tensor, boxes: Tensor, labels: Tensor, cells: Tensor) -> Tensor:
@@ -199,19 +153,20 @@ def loss_of(answers: Tensor, boxes: Tensor, labels: Tensor, cells: Tensor) -> Te
     overlap, apart = _overlap(box, truth)
     scale = sizes[picture, thing].repeat(1, 2)
     edges = ((box - truth).abs() / scale).clamp(max=1.0).mean(1)
-    count = max(len(thing), 1)
-    scores = answers[:, 4:].transpose(1, 2)
-    wanted = torch.zeros_like(scores)
-    wanted[picture, cell, label[picture, cell]] = overlap.detach()
-    wrong = nn.functional.binary_cross_entropy_with_logits(scores, wanted, reduction='none')
-    # Most cells have nothing to answer for, and soon say so. The others tell labels apart.
-    weights = scores.detach().sigmoid() ** 2
-    weights[picture, cell] = 1.0
+    objectness = answers[:, 4]
+    wanted = torch.zeros_like(objectness)
+    # The target falls off from the centre, so that each object has one local maximum.
+    wanted[picture, cell] = overlap.detach() * (1.0 - 0.3 * nearest[picture, cell] ** 2)
+    wrong = nn.functional.binary_cross_entropy_with_logits(objectness, wanted, reduction='none')
+    # Most cells are easy background, which would drown the others.
+    weights = objectness.detach().sigmoid() ** 0.5
     weights[(nearest <= 2.0) & (label == IGNORED)] = 0.0
-    return (
-        (2.0 * (1.0 - overlap + apart) + 4.0 * edges).sum() / count
-        + 2.0 * (wrong * weights).sum() / count
-    )
+    misnamed = nn.functional.cross_entropy(found[:, 5:], label[picture, cell], reduction='none')
+    # Large objects have many cells, and must not outweigh small ones.
+    shares = MIDDLE_PX / reach[picture, thing].prod(1).sqrt()
+    weights[picture, cell] = shares
+    located = (shares * (2.0 * (1.0 - overlap + apart) + 3.0 * edges + 3.0 * misnamed)).sum()
+    return (located + 2.0 * (wrong * weights).sum()) / shares.sum().clamp(min=1.0)
 
 
 def _overlap(box: Tensor, truth: Tensor) -> tuple[Tensor, Tensor]:

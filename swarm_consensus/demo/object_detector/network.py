@@ -20,27 +20,19 @@ from torch import Tensor, nn
 CELL, STRIDE = 8, 16
 # What a cell says before it has learned anything: a thing of this side, in pixels, is unlikely.
 SIDE, UNLIKELY = 32.0, -4.0
+CONTRAST = 40.0
 OPSET, IR_VERSION = 17, 9
 
 
 def _layer(
     inputs: int, outputs: int, side: int = 3, *, stride: int = 1, dilation: int = 1
 ) -> nn.Sequential:
-    """Return a convolution, which looks at each channel alone where it is dilated, and a ReLU."""
+    """Return a convolution with batch normalization and a ReLU."""
+    padding = (dilation * (side - 1) + 2 - stride) // 2
     return nn.Sequential(
-        nn.Conv2d(
-            inputs,
-            outputs,
-            side,
-            stride,
-            # So that a side becomes a stride-th of itself.
-            (dilation * (side - 1) + 2 - stride) // 2,
-            dilation,
-            groups=inputs if dilation > 1 else 1,
-            bias=False,
-        ),
+        nn.Conv2d(inputs, outputs, side, stride, padding, dilation, bias=False),
         nn.BatchNorm2d(outputs),
-        nn.ReLU(),
+        nn.ReLU(inplace=True),
     )
 
 
@@ -53,26 +45,33 @@ class Network(nn.Module):
 
     def __init__(self, labels: int) -> None:
         super().__init__()
+        # A fixed, saturating Laplace filter: the edge between two faces of a crate can be faint.
+        self.contrast = nn.Conv2d(3, 3, 3, padding=1, groups=3).requires_grad_(False)
+        self.contrast.weight.fill_(-CONTRAST / 8)[..., 1, 1] = CONTRAST
+        self.contrast.bias.zero_()
         self.fine = nn.Sequential(
-            _layer(3, 24, 6, stride=4), _layer(24, 40, stride=2), _layer(40, 40)
-        )
-        self.wide = nn.Sequential(
-            _layer(40, 48, stride=2),
+            _layer(6, 16, 4, stride=2),
+            _layer(16, 32, stride=2),
+            _layer(32, 48, stride=2),
             _layer(48, 48),
-            _layer(48, 48, dilation=2),
-            _layer(48, 48, 1),
-            _layer(48, 48, dilation=3),
-            _layer(48, 40, 1),
         )
-        self.last = nn.Sequential(_layer(80, 48))
-        self.answer = nn.Conv2d(48, 4 + labels, 1)
+        self.down = nn.Sequential(_layer(48, 64, stride=2))
+        self.residuals = nn.ModuleList(
+            nn.Sequential(_layer(64, 64, dilation=dilation), _layer(64, 64))
+            for dilation in (1, 2, 3)
+        )
+        self.last = nn.Sequential(_layer(112, 48, 1), _layer(48, 48))
+        self.answer = nn.Conv2d(48, 5 + labels, 1)
         nn.init.zeros_(self.answer.weight[:4])
-        nn.init.constant_(self.answer.bias[4:], UNLIKELY)
+        nn.init.constant_(self.answer.bias[4:5], UNLIKELY)
 
     def forward(self, pictures: Tensor) -> Tensor:
-        """Return middles, sizes and scores as the cells have them, shape (n, 4 + labels, cells)."""
-        fine = self.fine(pictures)
-        wide = nn.functional.interpolate(self.wide(fine), scale_factor=2.0)
+        """Return each cell's box, objectness and label logits, shape (n, 5 + labels, cells)."""
+        fine = self.fine(torch.cat([pictures, self.contrast(pictures).tanh()], 1))
+        wide = self.down(fine)
+        for residual in self.residuals:
+            wide = wide + residual(wide)
+        wide = nn.functional.interpolate(wide, scale_factor=2.0)
         answer: Tensor = self.answer(self.last(torch.cat([fine, wide], 1)))
         return answer.flatten(2)
 
@@ -93,8 +92,11 @@ def write(network: Network, path: Path, size: tuple[int, int], labels: Sequence[
     """
     graph = _Graph()
     network.eval()
-    fine = graph.layers(network.fine, 'images')
-    wide = graph.layers(network.wide, fine)
+    edges = graph.node('Tanh', [graph.convolution(network.contrast, 'images')])
+    fine = graph.layers(network.fine, graph.node('Concat', ['images', edges], axis=1))
+    wide = graph.layers(network.down, fine)
+    for residual in network.residuals:
+        wide = graph.node('Add', [wide, graph.layers(residual, wide)])
     graph.constant('twice', np.asarray([1, 1, 2, 2], np.float32))
     wide = graph.node(
         'Resize', [wide, '', 'twice'], mode='nearest', nearest_mode='floor',
@@ -102,16 +104,17 @@ def write(network: Network, path: Path, size: tuple[int, int], labels: Sequence[
     )  # fmt: skip
     last = graph.layers(network.last, graph.node('Concat', [fine, wide], axis=1))
     answer = graph.convolution(network.answer, last)
-    graph.constant('flat', np.asarray([1, 4 + len(labels), -1], np.int64))
-    graph.constant('parts', np.asarray([2, 2, len(labels)], np.int64))
+    graph.constant('flat', np.asarray([1, 5 + len(labels), -1], np.int64))
+    graph.constant('parts', np.asarray([2, 2, 1, len(labels)], np.int64))
     graph.constant('cell', np.float32(CELL))
     graph.constant('side', np.float32(SIDE))
     graph.constant('centres', centres(*size)[None].numpy())
     cells = graph.node('Reshape', [answer, 'flat'])
-    graph.nodes.append(helper.make_node('Split', [cells, 'parts'], ['m', 's', 'c'], axis=1))
+    graph.nodes.append(helper.make_node('Split', [cells, 'parts'], ['m', 's', 'o', 'c'], axis=1))
     middles = graph.node('Add', [graph.node('Mul', ['m', 'cell']), 'centres'])
     sizes = graph.node('Mul', [graph.node('Exp', ['s']), 'side'])
-    scores = graph.node('Sigmoid', ['c'])
+    objectness = _local_maxima(graph, graph.node('Sigmoid', ['o']), size)
+    scores = graph.node('Mul', [objectness, graph.node('Softmax', ['c'], axis=1)])
     graph.nodes.append(
         helper.make_node('Concat', [middles, sizes, scores], ['output0'], axis=1)
     )
@@ -142,6 +145,21 @@ def write(network: Network, path: Path, size: tuple[int, int], labels: Sequence[
     )
     checker.check_model(model, full_check=True)
     save(model, str(path))
+
+
+def _local_maxima(graph: _Graph, scores: str, size: tuple[int, int]) -> str:
+    """
+    Zero every cell that has a better neighbour (Zhou et al., 2019).
+
+    Non-maximum suppression works per label, so it would keep two labels for one object.
+    """
+    graph.constant('grid', np.asarray([1, 1, size[0] // CELL, size[1] // CELL], np.int64))
+    graph.constant('row', np.asarray([1, 1, -1], np.int64))
+    grid = graph.node('Reshape', [scores, 'grid'])
+    best = graph.node('MaxPool', [grid], kernel_shape=[3, 3], pads=[1] * 4)
+    zero = graph.constant('zero', np.float32(0.0))
+    kept = graph.node('Where', [graph.node('Less', [grid, best]), zero, grid])
+    return graph.node('Reshape', [kept, 'row'])
 
 
 class _Graph:

@@ -4,17 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.demo.object_detector.views import IGNORED, NOTHING, Views
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, InputKind, Spec, Task
 from swarm_consensus.protocols.values import value
 
-THRESHOLDS = Thresholds(score_min=0.4, overlap_max=0.45, detections_max=100)
+_DEFAULTS: dict[str, Any] = {each.name: each.default for each in INFERENCE_PARAMETERS}
+THRESHOLDS = Thresholds(*(_DEFAULTS[key] for key in ('score_min', 'overlap_max', 'detections_max')))
 # Of the intersection over the union: from there on a box is that of a thing.
 OVERLAP_MIN = 0.5
 
@@ -24,6 +27,8 @@ class Score:
     """
     How good a detector is.
 
+    :param recall: share of the objects that got a box with the right label.
+    :param precision: share of the boxes that are such a box; duplicates count as wrong.
     :param found: of things in each range of distances, the share found and named rightly.
     :param misnamed: of the things found, the share with a wrong label.
     :param invented: boxes where nothing is, for each picture.
@@ -31,6 +36,8 @@ class Score:
         the picture, too.
     """
 
+    recall: float
+    precision: float
     found: tuple[float, ...]
     misnamed: float
     invented: float
@@ -45,7 +52,7 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
     """
     detector = Detector(Spec(InputKind.IMAGE, str(path), (), task=Task.DETECTION))
     counts = np.zeros((len(ranges_m) + 1, 2))
-    misnamed, invented = 0, 0
+    misnamed, invented, boxes = 0, 0, 0
     errors: list[NDArray[np.floating]] = []
     for number, picture in enumerate(views.pictures):
         detector.preprocessor.write(pixels_of(picture, Color.RGB))
@@ -53,8 +60,10 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
         labels = views.labels[number]
         overlaps = overlaps_of(views.boxes[number][labels != NOTHING], found.corners)
         invented += int((overlaps.max(axis=0, initial=0.0) < OVERLAP_MIN).sum())
+        boxes += len(found.corners)
         for thing, own in enumerate(overlaps):
             if labels[thing] == IGNORED:
+                boxes -= int(own.max(initial=0.0) >= OVERLAP_MIN)
                 continue
             near = int(np.searchsorted(ranges_m, views.distances_m[number, thing]))
             counts[near, 1] += 1
@@ -64,7 +73,10 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
                 counts[near, 0] += right
                 misnamed += not right
                 errors.append(np.abs(found.corners[best] - views.boxes[number, thing]))
+    hits, objects = counts.sum(axis=0).tolist()
     return Score(
+        recall=hits / max(objects, 1),
+        precision=hits / max(boxes, 1),
         found=tuple((counts[:, 0] / np.maximum(counts[:, 1], 1)).tolist()),
         misnamed=misnamed / max(len(errors), 1),
         invented=invented / len(views.pictures),

@@ -24,6 +24,8 @@ from swarm_consensus.simulation.embedded.physics import missing
 
 MODEL = 'object_detector.onnx'
 RANGES_M = (2.0, 4.0)
+# Share of the training arenas with a random appearance.
+RANDOMIZED = 0.9
 # Of the arenas, so that those of training, test and other seeds are apart.
 SEEDS_APART, TEST_SEEDS = 1_000_000, 600_000
 
@@ -31,8 +33,8 @@ SEEDS_APART, TEST_SEEDS = 1_000_000, 600_000
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the training; returns the exit code."""
     parser = argparse.ArgumentParser(description=(__doc__ or '').partition('\n\n')[0])
-    parser.add_argument('--views', type=int, default=2000, help='for training (2000)')
-    parser.add_argument('--steps', type=int, default=5600, help='of training (5600)')
+    parser.add_argument('--views', type=int, default=12000, help='for training (12000)')
+    parser.add_argument('--steps', type=int, default=16000, help='of training (16000)')
     parser.add_argument('--seed', type=int, default=1, help='of everything random (1)')
     parser.add_argument(
         '--output', type=Path, default=Path('models'), help='folder of the model (models)'
@@ -48,8 +50,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return 2
     began = time.monotonic()
     first = SEEDS_APART * options.seed
-    print(f'rendering {options.views} views', flush=True)
-    views = render(first, options.views)
+
+    def rendered(done: int) -> None:
+        print(f'rendered {done} of {options.views} views', flush=True)
+
+    views = render(first, options.views, RANDOMIZED, rendered)
     # Here, as they import PyTorch.
     from swarm_consensus.demo.object_detector.learning import learn
     from swarm_consensus.demo.object_detector.network import write
@@ -61,10 +66,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     options.output.mkdir(parents=True, exist_ok=True)
     path = options.output / MODEL
     write(network, path, (HEIGHT, WIDTH), LABELS)
-    test = render(first + TEST_SEEDS, max(100, options.views // 4))
+    test = render(first + TEST_SEEDS, min(500, options.views))
     scored = score(path, test, RANGES_M)
     digest = hashlib.sha256(path.read_bytes()).hexdigest()
     print(f'{path}: {path.stat().st_size} bytes, sha256 {digest}')
+    print(f'recall {scored.recall:.3f}, precision {scored.precision:.3f}')
     near, middle, far = scored.found
     print(f'found below 2 m {near:.3f}, up to 4 m {middle:.3f}, beyond {far:.3f}')
     print(

@@ -7,15 +7,24 @@ what is no thing has to be known, too.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Sequence
 import math
 from random import Random
 
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.demo.object_detector.scenes import random_image, random_scene
 from swarm_consensus.protocols.values import value
-from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M, Arena, draw
+from swarm_consensus.simulation.embedded.arena import (
+    HEIGHT_M,
+    LABELS,
+    WIDTH_M,
+    Arena,
+    Place,
+    Thing,
+    draw,
+)
 from swarm_consensus.simulation.embedded.physics import Physics
 
 WIDTH, HEIGHT = 320, 240
@@ -49,28 +58,73 @@ class Views:
     labels: NDArray[np.int64]
     distances_m: NDArray[np.float32]
 
+    @staticmethod
+    def empty(count: int, size: tuple[int, int] = (WIDTH, HEIGHT)) -> Views:
+        """Return storage for `count` images of this width and height."""
+        return Views(
+            np.empty((count, size[1], size[0], 3), np.uint8),
+            np.zeros((count, BOXES_MAX, 4), np.float32),
+            np.full((count, BOXES_MAX), NOTHING),
+            np.zeros((count, BOXES_MAX), np.float32),
+        )
 
-def render(first_seed: int, count: int) -> Views:
-    """Return views of arenas, VIEWS_AN_ARENA of each, whose seeds go up from the first."""
-    views = Views(
-        np.empty((count, HEIGHT, WIDTH, 3), np.uint8),
-        np.zeros((count, BOXES_MAX, 4), np.float32),
-        np.full((count, BOXES_MAX), NOTHING),
-        np.zeros((count, BOXES_MAX), np.float32),
-    )
+    def annotate(
+        self, number: int, shown: NDArray[np.int64], things: Sequence[Thing], camera: Place
+    ) -> None:
+        """
+        Set the boxes of one image from its segmentation, largest object first.
+
+        :param shown: for each pixel, an index into `things`, or -1.
+        """
+        counts = np.bincount(shown[shown >= 0], minlength=len(things))
+        for slot, index in enumerate(np.argsort(-counts)[:BOXES_MAX]):
+            if not counts[index]:
+                return
+            rows, columns = np.nonzero(shown == index)
+            box = columns.min(), rows.min(), columns.max() + 1, rows.max() + 1
+            side = min(box[2] - box[0], box[3] - box[1])
+            thing = things[index]
+            visible = counts[index] >= PIXELS_MIN and side >= SIDE_MIN
+            self.boxes[number, slot] = box
+            self.labels[number, slot] = LABELS.index(thing.label) if visible else IGNORED
+            self.distances_m[number, slot] = math.dist(camera, (thing.x_m, thing.y_m))
+
+
+def render(
+    first_seed: int,
+    count: int,
+    randomized: float = 0.0,
+    progress: Callable[[int], object] = lambda done: None,
+) -> Views:
+    """
+    Return views of arenas, VIEWS_AN_ARENA of each, whose seeds go up from the first.
+
+    :param randomized: share of the arenas that get a random appearance (`scenes.py`).
+    """
+    views, size, robot = Views.empty(count), (WIDTH, HEIGHT), ROBOTS[0]
     for first in range(0, count, VIEWS_AN_ARENA):
+        progress(first)
         seed = first_seed + first // VIEWS_AN_ARENA
         arena = draw(seed, ROBOTS, OBJECTS)
-        random = Random(f'{seed}/views')
-        with Physics(arena, (WIDTH, HEIGHT), top=(WIDTH, HEIGHT)) as physics:
+        random, style = Random(f'{seed}/views'), Random(f'{seed}/style')
+        plain = style.random() >= randomized
+        with Physics(arena, size, size) if plain else random_scene(arena, size, style) as physics:
             for number in range(first, min(first + VIEWS_AN_ARENA, count)):
                 _stand(physics, random)
-                views.pictures[number] = physics.look(ROBOTS[0])
-                for place, (box, label, distance_m) in enumerate(_framed(physics)):
-                    views.boxes[number, place] = box
-                    views.labels[number, place] = label
-                    views.distances_m[number, place] = distance_m
+                if not plain and style.random() < ROBOT_SHARE:
+                    _block_view(physics, style)
+                image = physics.look(robot) if plain else random_image(physics, robot, style)
+                views.pictures[number] = image
+                views.annotate(number, physics.shown(robot), arena.things, physics.pose(robot)[:2])
     return views
+
+
+def _block_view(physics: Physics, random: Random) -> None:
+    """Put another robot in front of the camera: robots are the likeliest false detections."""
+    x_m, y_m, yaw = physics.pose(ROBOTS[0])
+    away_m, way = 0.4 * 7.0 ** random.random(), yaw + random.uniform(-0.6, 0.6)
+    place = x_m + away_m * math.cos(way), y_m + away_m * math.sin(way)
+    physics.place(random.choice(ROBOTS[1:]), *place, random.uniform(-math.pi, math.pi))
 
 
 def _stand(physics: Physics, random: Random) -> None:
@@ -101,22 +155,3 @@ def _near(
             continue
         if all(math.dist((x_m, y_m), (each.x_m, each.y_m)) > 0.45 for each in arena.things):
             return x_m, y_m, way
-
-
-def _framed(physics: Physics) -> Iterator[tuple[tuple[int, int, int, int], int, float]]:
-    """Return the box, label and distance of each thing in the picture, of the largest first."""
-    shown = physics.shown(ROBOTS[0])
-    here = physics.pose(ROBOTS[0])[:2]
-    counts = np.bincount(shown[shown >= 0], minlength=len(physics.arena.things))
-    for number in np.argsort(-counts)[:BOXES_MAX]:
-        if not counts[number]:
-            return
-        rows, columns = np.nonzero(shown == number)
-        box = (
-            int(columns.min()), int(rows.min()), int(columns.max()) + 1, int(rows.max()) + 1
-        )  # fmt: skip
-        side = min(box[2] - box[0], box[3] - box[1])
-        thing = physics.arena.things[number]
-        seen = counts[number] >= PIXELS_MIN and side >= SIDE_MIN
-        label = LABELS.index(thing.label) if seen else IGNORED
-        yield box, label, math.dist(here, (thing.x_m, thing.y_m))

@@ -1,0 +1,32 @@
+"""Recall and precision of the shipped detector in MuJoCo, and in worlds that Gazebo renders."""
+
+from __future__ import annotations
+
+import sys
+from typing import Any
+
+from bench import gazebo_views
+from bench.rows import row
+from swarm_consensus.demo.object_detector.scoring import score
+from swarm_consensus.demo.object_detector.train import MODEL
+from swarm_consensus.demo.object_detector.views import render
+from swarm_consensus.sim.gazebo import installation
+
+IMAGES, GOAL = 300, 85.0
+
+
+def rows() -> list[dict[str, Any]]:
+    """Return two rows for each world."""
+    worlds = {'MuJoCo': render(99_000_000, IMAGES)}
+    try:
+        for name in gazebo_views.WORLDS:
+            print(f'  rendering {name}', file=sys.stderr, flush=True)
+            worlds[f'Gazebo, {name}'] = gazebo_views.render(name, IMAGES)
+    except installation.NotInstalledError as error:
+        print(f'  only MuJoCo is measured. {error}', file=sys.stderr)
+    found = []
+    for name, views in worlds.items():
+        scored = score(gazebo_views.ROOT / 'models' / MODEL, views, ())
+        found.append(row(f'{name}: recall', 100 * scored.recall, '%', 'higher', GOAL))
+        found.append(row(f'{name}: precision', 100 * scored.precision, '%', 'higher', GOAL))
+    return found
