@@ -20,9 +20,9 @@ from swarm_consensus.simulation.embedded.physics import missing
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
-# Two of them stand before the crate; the barrel is in another room.
+# Two of them stand before the crate; robot_3 also sees the barrel, 5 m away.
 SEED, STARTS = 22, [(3.0, 1.0, 1.4), (6.5, 6.5, -1.6), (2.0, 1.5, 0.9)]
-VOTERS = {'crate': ('robot_1', 'robot_3'), 'barrel': ('robot_2',)}
+VOTERS = {'crate': ('robot_1', 'robot_3'), 'barrel': ('robot_2', 'robot_3')}
 FILE = f"""\
 swarm: depot
 robots: 3
