@@ -36,7 +36,7 @@ from swarm_consensus.nodes.orphan_goals import DISCOVERY_S, RETRY_S, OrphanCance
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.goal_journal import GoalJournal
 
-# How long a server may take to say whether it takes a goal.
+# Timeout for a server to accept or reject a goal.
 ANSWER_S = 10.0
 # How long it may be away before nobody waits for it any more.
 AWAY_S = 5.0

@@ -125,10 +125,10 @@ class StopServices(NodePart):
             self._driver.put(ButtonUpdate(awaited=False))
 
     def _check_button(self, period_s: float) -> None:
-        # Periods are counted, not clock time: a stall of this process is no silence of the button.
+        # Count timer periods, so that a stall of this process does not time out the button.
         before = self._button_demand()
         self._button.pass_time(period_s)
-        # A stop of its own, even during another one, whose release must not end it.
+        # Issue a new stop even if one holds, so that releasing the older one does not end it.
         if not before and (demand := self._button_demand()):
             self._call_stop(demand)
 

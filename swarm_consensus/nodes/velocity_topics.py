@@ -37,7 +37,7 @@ class VelocityTopics:
         self._preferred = preferred
         self._fixed = fixed
         self._receive = receive
-        # Only for texts: a graph query would remap these names a second time.
+        # For log messages only: a graph query would remap these names a second time.
         self._in_topic = node.resolve_topic_name('cmd_vel_in')
         self._out_topic = node.resolve_topic_name('cmd_vel')
         # Each is None while its type is being changed.

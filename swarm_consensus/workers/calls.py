@@ -12,11 +12,12 @@ import time
 from typing import Any, Protocol
 import uuid
 
-from action_msgs.msg import GoalInfo, GoalStatus
+from action_msgs.msg import GoalStatus
 from rclpy.action import ActionClient
 from rclpy.action.client import ClientGoalHandle
 from rclpy.client import Client
 
+from swarm_consensus.nodes.action_client import goal_id
 from swarm_consensus.protocols.task_execution import CallEnd
 
 # A server that is away for so long is gone; discovery may lose it for a moment.
@@ -100,9 +101,8 @@ class ActionCall:
         self._told = told
         self._cancelled = False
         self._sent_s = self._asked_s = time.monotonic()
-        self._id = GoalInfo().goal_id
         self.goal_id = uuid.uuid4().bytes
-        self._id.uuid = list(self.goal_id)
+        self._id = goal_id(self.goal_id)
         self._handle: Any = None
         client.send_goal_async(goal, feedback, goal_uuid=self._id).add_done_callback(self._answered)
 

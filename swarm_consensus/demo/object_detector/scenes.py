@@ -68,7 +68,7 @@ def random_image(physics: Physics, robot: str, random: Random) -> NDArray[np.uin
     camera.quat = cos, sin, -sin, -cos
     physics.place(robot, *physics.pose(robot))
     image = physics.look(robot)
-    # MuJoCo leaves the background black, and no lit surface is.
+    # MuJoCo leaves the background black, and lit surfaces are never pure black.
     sky = ~image.any(axis=2)
     backdrop = _pattern(physics.picture_size, random)[sky] if random.random() < 0.3 else 255.0
     image[sky] = backdrop * _color(random) * (random.random() > 0.15)

@@ -244,7 +244,7 @@ class TaskExecution:
         # ready, or was taken over by a person, is a matter of this robot.
         failed = not drove or end is CallEnd.ABORTED
         if end is CallEnd.ROBOT_FAULT:
-            # Works that have succeeded are repeated, and only counted attempts bound that.
+            # A retry repeats the work steps that succeeded, so it must count as an attempt.
             failed = self._call > DRIVE + 1
         self._come_to(Outcome.FAILED if failed else Outcome.HANDED_BACK, text, now_ns)
 
