@@ -75,6 +75,48 @@ class Peer:
 
 
 @value
+class PeerLink:
+    """
+    The link to a peer with which this robot exchanges frames regularly. None: not measured.
+
+    :param loss_in: share of the peer's datagrams that did not arrive here, 0..1.
+    :param loss_out: share of this robot's datagrams that did not arrive there.
+    :param lag: log entries that this robot has applied and the peer has not.
+    :param problem: why the peer is alive but unhealthy; '' if no problem is known.
+    """
+
+    robot: str
+    loss_in: float | None
+    loss_out: float | None
+    round_trip_ns: int | None
+    lag: int | None
+    problem: str = ''
+
+
+@value
+class RadioStatus:
+    """
+    The traffic of one robot since it started, and its links.
+
+    :param sent_packets: IP packets, counting every copy of a frame.
+    :param sent_bytes: size of these packets, with all headers from IP upwards.
+    :param bytes_per_second: the budget `radio_bytes_per_second`; 0: none.
+    :param direct: frames travel to their receivers only. Silence of a peer then says nothing,
+        unless it is in `links`.
+    :param legacy: robots that keep the swarm from using direct frames.
+    :param problem: why this robot makes no progress; '' if no problem is known.
+    """
+
+    sent_packets: int = 0
+    sent_bytes: int = 0
+    bytes_per_second: int = 0
+    direct: bool = False
+    legacy: tuple[str, ...] = ()
+    links: tuple[PeerLink, ...] = ()
+    problem: str = ''
+
+
+@value
 class RobotStatus:
     """
     The status of the swarm, as one robot sees it (msg/SwarmStatus.msg).
@@ -100,6 +142,7 @@ class RobotStatus:
     :param format: newest format that all members know, and that is therefore used.
     :param lagging: robots that are there and do not know that format.
     :param admission: what to do if swarm.yaml and the log name different robots.
+    :param radio: traffic and links; None: unknown.
     """
 
     swarm: str
@@ -137,6 +180,7 @@ class RobotStatus:
     format: int = 1
     lagging: tuple[str, ...] = ()
     admission: str = ''
+    radio: RadioStatus | None = None
 
 
 @value

@@ -13,6 +13,8 @@ VERSION = 1
 # that format. Robots of an older release take it for another robot's, and drop it unread. No name
 # of a robot begins like it.
 FORMAT_MARK = '@'
+# Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
+DIRECT_MARK = '>'
 # Of a batch of the class AGREEMENT: two such frames of one robot that contradict each other are
 # shown to the others as a proof, which has to fit into one frame of another class.
 AGREEMENT_BYTES_MAX = 20_000
@@ -37,7 +39,8 @@ class FrameHeader:
     :param traffic_class: a TrafficClass, or any other number where a peer is broken.
     :param swarm: hash of the name of the swarm (`hashes.swarm_hash`).
     :param sender: robot id.
-    :param to: robot id, or empty for every robot; behind FORMAT_MARK the number of a format.
+    :param to: robot id, or empty for every robot; FORMAT_MARK and the number of a format; or
+        DIRECT_MARK and a robot id.
     :param incarnation: boot of the sender; a later boot has a larger number.
     :param nonce: random number drawn at boot; tells two robots of one name apart.
     :param sequence: counts the sender's frames of this boot over all classes, from 1.
@@ -63,6 +66,11 @@ class Frame(NamedTuple):
     header: FrameHeader
     batch: bytes
     signature: bytes = b''
+
+
+def direct_receiver(header: FrameHeader) -> str:
+    """Return the receiver of a direct frame; '' if the frame travels to all robots."""
+    return header.to[1:] if header.to[:1] == DIRECT_MARK else ''
 
 
 def batch_bytes_max(traffic_class: int, frame_bytes_max: int) -> int:
