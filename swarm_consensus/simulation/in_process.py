@@ -51,7 +51,7 @@ class Radio(Network):
     A radio whose frames wait for the end of a slot, and that may not reach everybody.
 
     :param random: where all luck comes from.
-    :param loss: share of frames lost, 0..1; each receiver has its own luck.
+    :param loss: share of IP packets lost, 0..1; each receiver has its own luck.
     :param reach: whether a frame gets from one robot to another now, by their names.
     :raises ValueError: a loss that is no share.
     """
@@ -67,15 +67,13 @@ class Radio(Network):
         super().__init__(random, Faults(loss=loss))
         self._reach = reach
 
-    def delays(self, sender: str, receiver: str, now_ns: int = 0) -> list[int]:
-        """Return [delay in ns] of a frame; []: it is lost, or does not reach."""
-        if self._reach is not None and not self._reach(sender, receiver):
-            return []
-        if self._cut and (sender, receiver) in self._cut:
-            return []
-        loss = self.faults.loss
-        if loss and self._random.random() < loss:
-            return []
+    def passes(self, sender: str, receiver: str, packets: tuple[int, ...]) -> bool:
+        """Draw whether a datagram reaches the receiver; it never does out of range."""
+        in_range = self._reach is None or self._reach(sender, receiver)
+        return in_range and super().passes(sender, receiver, packets)
+
+    def delays(self, sender: str, receiver: str, now_ns: int) -> list[int]:
+        """Return one fixed delay: the slot determines when a frame arrives."""
         return [self.faults.delay_min_ns]
 
 
@@ -85,7 +83,7 @@ class InProcessSwarm:
 
     :param robots: one a robot.
     :param seed: of everything that is left to chance.
-    :param loss: share of frames that the radio loses.
+    :param loss: share of IP packets that the radio loses.
     :param reach: see `Radio`; None: everybody reaches everybody.
     :param observer: told of everything.
     :ivar world: with the clock and the robots, for faults: a crash, a stall, a skewed clock.

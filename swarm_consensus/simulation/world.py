@@ -29,8 +29,9 @@ from swarm_consensus.storage.chunks import MemoryChunks
 from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.storage.memory import DiskCopy, MemoryDisk, SimulatedCrash
 from swarm_consensus.storage.recovery import open_recovering
+from swarm_consensus.transport.budget import wire_bytes
 from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.frame import FORMAT_MARK, Frame
+from swarm_consensus.transport.frame import FORMAT_MARK, Frame, direct_receiver
 from swarm_consensus.transport.keys import Keys
 
 # A robot whose next tick is due now would otherwise be asked again at the same instant for ever.
@@ -45,8 +46,8 @@ class World:
     :param configs: one a robot.
     :param listener: called with (time in ns, robot, output) for everything that a robot tells.
     :param observer: told of everything.
-    :param overhear: whether a frame for one robot also reaches the others, which drop it unread,
-        as DDS does. Without it a run is faster, and name probes are not heard.
+    :param overhear: whether a frame for one robot that is not direct is also given to the others,
+        which drop it unread. Without it a run is faster; the radio carries these copies either way.
     :param keys: what each robot holds, by its name; a robot that is not among them has none.
     :param models: that all robots share.
     :param missions: the code of missions and activities that a robot has, by its name, at a boot.
@@ -84,6 +85,8 @@ class World:
         self._agenda: list[tuple[int, int, Callable[[], None]]] = []
         self._count = 0
         self._hosts: dict[str, Host] = {}
+        # By robot name and place: two places may have robots of the same name.
+        self._named: dict[str, dict[str, Host]] = {}
         for config in configs:
             self.add(config)
 
@@ -101,12 +104,19 @@ class World:
         """
         place = place or config.robot
         self._hosts[place] = Host(self, place, config, self._keys.get(config.robot))
+        self._index_names()
         self.start(place)
 
     def configure(self, robot: str, change: Callable[[RuntimeConfig], RuntimeConfig]) -> None:
         """Change the settings of a robot, from its next boot on."""
         host = self._hosts[robot]
         host.config = change(host.config)
+        self._index_names()
+
+    def _index_names(self) -> None:
+        self._named = {}
+        for place, host in self._hosts.items():
+            self._named.setdefault(host.config.robot, {})[place] = host
 
     def config(self, robot: str) -> RuntimeConfig:
         """Return the settings of a robot."""
@@ -260,40 +270,42 @@ class World:
         self.now_ns = until_ns
 
     def broadcast(self, sender: str, frames: Sequence[Frame]) -> None:
-        """Plan the arrival of frames at every other robot."""
-        self.observer.sent(self.now_ns, sender, frames)
-        if self._slot_ns:
-            self._broadcast_slotted(sender, frames)
-            return
-        now_ns, delays = self.now_ns, self.network.delays
+        """Carry each direct frame to its receiver, and any other frame to all other robots."""
+        now_ns, network = self.now_ns, self.network
+        self.observer.sent(now_ns, sender, frames)
         for header, batch, signature in frames:
             arrival = FrameArrived(header, batch, signature)
-            for robot, host in self._hosts.items():
-                if robot == sender or self._is_spared(header.to, host.config.robot):
+            size = wire_bytes(len(header.sender), len(header.to), len(batch), len(signature))
+            packets = network.packets_of(sender, size)
+            direct = direct_receiver(header)
+            for place, host in (self._named.get(direct, {}) if direct else self._hosts).items():
+                if place == sender:
                     continue
-                for delay_ns in delays(sender, robot, now_ns):
-                    self.at(now_ns + delay_ns, partial(self._step, host, [arrival]))
+                # A robot that is down costs no copy, but may boot before the frame arrives.
+                copied = direct or host.runtime is not None
+                wait_ns = network.transmit(sender, packets, now_ns) if copied else 0
+                if wait_ns is None or not direct and self._is_spared(header.to, host.config.robot):
+                    continue
+                if network.passes(sender, place, packets):
+                    for delay_ns in network.delays(sender, place, now_ns + wait_ns):
+                        self._deliver(host, arrival, now_ns + wait_ns + delay_ns)
 
     def _is_spared(self, to: str, robot: str) -> bool:
         """Return whether a robot need not be given a frame that is for another one."""
         return to not in ('', robot) and not self._overhear and to[0] != FORMAT_MARK
 
-    def _broadcast_slotted(self, sender: str, frames: Sequence[Frame]) -> None:
-        """Plan likewise, each arrival for the end of its slot."""
-        now_ns, slot_ns, delays = self.now_ns, self._slot_ns, self.network.delays
-        for header, batch, signature in frames:
-            arrival = FrameArrived(header, batch, signature)
-            for robot, host in self._hosts.items():
-                if robot == sender or self._is_spared(header.to, host.config.robot):
-                    continue
-                for delay_ns in delays(sender, robot, now_ns):
-                    ends_ns = -(-(now_ns + delay_ns) // slot_ns) * slot_ns
-                    waiting = host.arriving.get(ends_ns)
-                    if waiting is None:
-                        host.arriving[ends_ns] = [arrival]
-                        self.at(ends_ns, partial(self._end_slot, host, ends_ns))
-                    else:
-                        waiting.append(arrival)
+    def _deliver(self, host: Host, arrival: FrameArrived, time_ns: int) -> None:
+        """Schedule an arrival for a time, or for the end of that time's slot."""
+        if not self._slot_ns:
+            self.at(time_ns, partial(self._step, host, [arrival]))
+            return
+        ends_ns = -(-time_ns // self._slot_ns) * self._slot_ns
+        waiting = host.arriving.get(ends_ns)
+        if waiting is None:
+            host.arriving[ends_ns] = [arrival]
+            self.at(ends_ns, partial(self._end_slot, host, ends_ns))
+        else:
+            waiting.append(arrival)
 
     def _end_slot(self, host: Host, ends_ns: int) -> None:
         """Let the frames of a slot arrive together."""
