@@ -43,6 +43,7 @@ from swarm_consensus.nodes.consensus_settings import (
 )
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.frame_topics import FrameTopics
+from swarm_consensus.nodes.inbox_topics import expected_receivers
 from swarm_consensus.nodes.managed import SUCCESS, ManagedNode, StartError
 from swarm_consensus.nodes.name_conflicts import NameConflicts, is_own
 from swarm_consensus.nodes.node_part import NodePart, PartContext
@@ -143,7 +144,10 @@ class ConsensusNode(ManagedNode):
             else ReliabilityPolicy.BEST_EFFORT,
             durability=DurabilityPolicy.VOLATILE,
         )
-        self._frames = FrameTopics(self, frames_qos, self._simulation.reaches)
+        receivers = expected_receivers(config.robot, config.robots, config.voters_max)
+        self._frames = FrameTopics(
+            self, frames_qos, config.robot, receivers, self._simulation.reaches
+        )
         context = PartContext(
             node=self,
             config=config,

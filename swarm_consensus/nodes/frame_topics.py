@@ -3,12 +3,14 @@ The topics of the frames, read and written by the runtime's own thread.
 
 Every message between robots passes here, so no message object is made (serialized.py) and no
 other thread is woken: the runtime's thread itself waits in a wait set for the subscriptions, which
-the executor must not be given as well.
+the executor must not be given as well. Direct frames travel on inbox topics (inbox_topics.py).
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from copy import copy
+import time
 
 from rclpy.guard_condition import GuardCondition
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
@@ -19,9 +21,14 @@ from rclpy.subscription import Subscription
 
 from swarm_consensus.msg import Frame as FrameMessage
 from swarm_consensus.nodes.convert import FRAME_TOPICS
+from swarm_consensus.nodes.inbox_topics import InboxPublishers, inbox_topic
 from swarm_consensus.nodes.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.runtime.events import Arrival, FrameArrived, FramesOutOfReach
-from swarm_consensus.transport.frame import Frame, FrameHeader
+from swarm_consensus.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
+
+_CONTROL, _BULK = FRAME_TOPICS[TrafficClass.ELECTION], FRAME_TOPICS[TrafficClass.BULK]
+# A leader gets answers from all robots at once, so its queues grow with their number.
+_INBOX_DEPTH_PER_ROBOT = 2
 
 
 class FrameTopics:
@@ -31,15 +38,21 @@ class FrameTopics:
     `send`, `wait` and `take` are for the runtime's thread alone, `wake` for every thread, and the
     rest for when the runtime does not run.
 
-    :param node: has publishers that are silent while it is inactive.
+    :param node: owns the entities.
+    :param robot: the name of this robot.
+    :param receivers: robots that it expects to exchange direct frames with.
     :param reaches: whether frames of a robot arrive here; None: all that DDS brings do.
+    :param clock: monotonic, in seconds.
     """
 
     def __init__(
         self,
         node: LifecycleNode,
         qos: QoSProfile,
+        robot: str,
+        receivers: Sequence[str],
         reaches: Callable[[str], bool] | None = None,
+        clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._node = node
         self._reaches = reaches
@@ -50,21 +63,36 @@ class FrameTopics:
             )
             for topic in sorted(set(FRAME_TOPICS.values()))
         }
-        self._by_class = {
-            traffic_class: self._publishers[topic] for traffic_class, topic in FRAME_TOPICS.items()
-        }
         # The most urgent first.
         topics = dict.fromkeys(topic for _, topic in sorted(FRAME_TOPICS.items()))
         self.subscriptions: list[Subscription] = []
         for topic in topics:
-            self.subscriptions.append(
-                node.create_subscription(
-                    FrameMessage, topic, _never, qos, qos_overriding_options=overridable, raw=True
-                )
+            shared = node.create_subscription(
+                FrameMessage, topic, _never, qos, qos_overriding_options=overridable, raw=True
             )
+            self.subscriptions.append(shared)
+            if topic in (_CONTROL, _BULK):
+                # An inbox follows the remapping and the QoS overrides of its shared topic.
+                name, deeper = inbox_topic(shared.topic_name, robot), copy(shared.qos_profile)
+                deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(receivers)
+                self.subscriptions.append(
+                    node.create_subscription(FrameMessage, name, _never, deeper, raw=True)
+                )
+        self._inboxes = {
+            topic: InboxPublishers(node, each.topic_name, each.qos_profile, receivers, clock)
+            for topic, each in self._publishers.items()
+            if topic in (_CONTROL, _BULK)
+        }
+        self._by_class = {
+            int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
+            for each, topic in FRAME_TOPICS.items()
+        }
         # Of the frames that were sent from here, which DDS also delivers here.
         self._own: tuple[int, int, str, int] | None = None
         self._handles = [subscription.handle for subscription in self.subscriptions]
+        self._by_pointer = {handle.pointer: handle for handle in self._handles}
+        # The subscriptions that the next `take` reads: after a wait, only those with frames.
+        self._readable = self._handles
         self._alarm = GuardCondition(None, None, node.context)
         with node.context.handle:
             self._wait_set = _rclpy.WaitSet(len(self._handles), 1, 0, 0, 0, 0, node.context.handle)
@@ -73,7 +101,10 @@ class FrameTopics:
         """Destroy the entities."""
         self._wait_set.destroy_when_not_in_use()
         self._alarm.destroy()
-        self._handles = []
+        self._handles = self._readable = []
+        self._by_pointer.clear()
+        for inboxes in self._inboxes.values():
+            inboxes.destroy()
         for subscription in self.subscriptions:
             self._node.destroy_subscription(subscription)
         for publisher in self._publishers.values():
@@ -82,9 +113,13 @@ class FrameTopics:
     def send(self, frames: Sequence[Frame]) -> None:
         """Publish frames."""
         for frame in frames:
-            publisher = self._by_class[frame.header.traffic_class]  # type: ignore[index]
+            shared, inboxes = self._by_class[frame.header.traffic_class]
             self._own = _origin(frame.header)
-            publisher.publish(frame_to_serialized(*frame))
+            data = frame_to_serialized(*frame)
+            if receiver := direct_receiver(frame.header):
+                inboxes.send(receiver, data, shared.publish)
+            else:
+                shared.publish(data)
 
     def wait(self, timeout_s: float) -> None:
         """Sleep until a frame is there, `wake` is or was called, or the time is over."""
@@ -95,6 +130,8 @@ class FrameTopics:
                 wait_set.add_subscription(handle)
             wait_set.add_guard_condition(self._alarm.handle)
             wait_set.wait(int(timeout_s * 1e9))
+            ready = wait_set.get_ready_entities('subscription')
+        self._readable = [self._by_pointer[pointer] for pointer in ready]
 
     def wake(self) -> None:
         """End the wait under way, or else the next one."""
@@ -108,7 +145,8 @@ class FrameTopics:
         """
         taken: list[Arrival] = []
         out_of_reach = 0
-        for handle in self._handles:
+        readable, self._readable = self._readable, self._handles
+        for handle in readable:
             while len(taken) + out_of_reach < count_max:
                 found = handle.take_message(FrameMessage, True)
                 if found is None:

@@ -1,0 +1,137 @@
+"""
+Inbox topics, which carry a direct frame to its receiver only.
+
+Every robot subscribes to two topics of its own. DDS announces each publisher to all participants,
+so a robot has publishers only for the inboxes that it needs: from the start where it or the
+receiver is one of the first voters, and otherwise once it sends there regularly. Other direct
+frames take the shared topics, which are already connected.
+
+Content filters are no alternative. Cyclone DDS and the rclpy of Jazzy have none, and Fast DDS
+applies at most 32 at the writer and adds 16 bytes for each to every packet.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from hashlib import sha256
+import re
+from typing import Any
+
+from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
+from rclpy.node import Node
+from rclpy.qos import QoSProfile
+
+from swarm_consensus.msg import Frame as FrameMessage
+
+# Bounds the publishers of a swarm in which all robots vote.
+VOTERS_PREPARED_MAX = 7
+# A publisher is created after this much traffic within the window. Announcing one costs about as
+# much as sending these bytes to all robots.
+REGULAR_BYTES = 4_000
+REGULAR_FRAMES = 6
+WINDOW_S = 30.0
+# A subscription drops frames until it has discovered their publisher, which cannot tell when that
+# is. So a new publisher stays unused while DDS may still be repeating a lost announcement.
+DISCOVERY_S = 3.0
+# A transfer of more bytes switches sooner: resending pieces is cheaper than sending them to all.
+TRANSFER_BYTES = 32_000
+TRANSFER_DISCOVERY_S = 0.2
+
+_TOKEN = re.compile(r'[A-Za-z][A-Za-z0-9_]{0,63}')
+
+Publish = Callable[[bytes], None]
+
+
+def inbox_topic(shared_topic: str, robot: str) -> str:
+    """Return the name of a robot's inbox below a shared topic."""
+    token = robot if _TOKEN.fullmatch(robot) else 'x' + sha256(robot.encode()).hexdigest()[:16]
+    return f'{shared_topic}/to/{token}'
+
+
+def expected_receivers(robot: str, robots: Sequence[str], voters_max: int) -> list[str]:
+    """Return the robots to create publishers for at the start, so a new leader needs none."""
+    voters = robots[: min(voters_max or VOTERS_PREPARED_MAX, VOTERS_PREPARED_MAX)]
+    return [each for each in (robots if robot in voters else voters) if each != robot]
+
+
+@dataclass(slots=True)
+class _Detour:
+    """Traffic for one inbox on the shared topics, since a window began or a publisher was made."""
+
+    since_s: float
+    frames: int = 0
+    size: int = 0
+    publish: Publish | None = None
+
+
+class InboxPublishers:
+    """
+    Publishers for the inboxes below one shared topic; for one thread at a time.
+
+    :param topic: the shared topic, after remapping.
+    :param receivers: robots whose publishers are created at once.
+    :param clock: monotonic, in seconds.
+    """
+
+    def __init__(
+        self,
+        node: Node,
+        topic: str,
+        qos: QoSProfile,
+        receivers: Iterable[str],
+        clock: Callable[[], float],
+    ) -> None:
+        self._node = node
+        self._topic = topic
+        self._qos = qos
+        self._clock = clock
+        self._handles: list[Any] = []
+        self._detours: dict[str, _Detour] = {}
+        self._ready = {robot: self._create(robot) for robot in receivers}
+
+    def destroy(self) -> None:
+        """Destroy the publishers."""
+        self._ready.clear()
+        self._detours.clear()
+        while self._handles:
+            self._handles.pop().destroy_when_not_in_use()
+
+    def send(self, robot: str, data: bytes, to_all: Publish) -> None:
+        """
+        Publish a serialized frame for a robot, unless DDS knows no such robot.
+
+        :param to_all: publishes on the shared topic of the frame's class.
+        """
+        publish = self._ready.get(robot)
+        if publish is not None:
+            publish(data)
+        elif self._node.count_subscribers(inbox_topic(self._topic, robot)):
+            self._count_detour(robot, len(data))
+            self._ready.get(robot, to_all)(data)
+
+    def _count_detour(self, robot: str, size: int) -> None:
+        """Count a frame, and create the robot's publisher or make it ready when that is due."""
+        now_s = self._clock()
+        detour = self._detours.get(robot)
+        if detour is None or (detour.publish is None and now_s - detour.since_s > WINDOW_S):
+            detour = self._detours[robot] = _Detour(now_s)
+        detour.frames += 1
+        detour.size += size
+        if detour.publish is None:
+            if detour.frames >= REGULAR_FRAMES or detour.size >= REGULAR_BYTES:
+                self._detours[robot] = _Detour(now_s, publish=self._create(robot))
+            return
+        delay_s = TRANSFER_DISCOVERY_S if detour.size >= TRANSFER_BYTES else DISCOVERY_S
+        if now_s - detour.since_s >= delay_s:
+            self._ready[robot] = detour.publish
+            del self._detours[robot]
+
+    def _create(self, robot: str) -> Publish:
+        # Node.create_publisher would change lists that the executor's thread iterates over.
+        topic, qos = inbox_topic(self._topic, robot), self._qos.get_c_qos_profile()
+        with self._node.handle:
+            handle = _rclpy.Publisher(self._node.handle, FrameMessage, topic, qos)
+        self._handles.append(handle)
+        publish: Publish = handle.publish_raw
+        return publish
