@@ -79,9 +79,11 @@ set(interface_files
   msg/ModelTrial.msg
   msg/ModelVersion.msg
   msg/ObjectMap.msg
+  msg/PeerLink.msg
   msg/PeerStatus.msg
   msg/RadioReach.msg
   msg/RadioLinks.msg
+  msg/RadioStatus.msg
   msg/RobotMotion.msg
   msg/SharedValue.msg
   msg/SharedItem.msg

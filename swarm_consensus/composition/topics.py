@@ -68,6 +68,15 @@ TOPICS: tuple[Name, ...] = (
         overridable=True,
     ),
     Name(
+        'radio_status',
+        'radio_status',
+        Kind.TOPIC,
+        _MESSAGES + 'RadioStatus',
+        ((CONSENSUS_NODE, End.PUBLISHER),),
+        'Traffic of this robot, and the loss, round-trip time and lag of its links.',
+        overridable=True,
+    ),
+    Name(
         'inference_status',
         'inference_status',
         Kind.TOPIC,

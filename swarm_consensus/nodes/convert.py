@@ -9,6 +9,7 @@ Frames and beliefs, which come from anybody, are read by the bytes of their mess
 from __future__ import annotations
 
 from array import array
+import math
 
 from builtin_interfaces.msg import Time
 
@@ -18,7 +19,9 @@ from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import FlowControl as FlowControlMessage
 from swarm_consensus.msg import Frame as FrameMessage
 from swarm_consensus.msg import FrameCounters as FrameCountersMessage
+from swarm_consensus.msg import PeerLink as PeerLinkMessage
 from swarm_consensus.msg import PeerStatus as PeerStatusMessage
+from swarm_consensus.msg import RadioStatus as RadioStatusMessage
 from swarm_consensus.msg import SwarmStatus as SwarmStatusMessage
 from swarm_consensus.nodes.same_fields import from_message, to_message
 from swarm_consensus.protocols.gossip.swim.messages import State
@@ -27,6 +30,8 @@ from swarm_consensus.runtime.events import (
     FlowNotification,
     FrameArrived,
     Peer,
+    PeerLink,
+    RadioStatus,
     RobotStatus,
 )
 from swarm_consensus.transport.frame import FrameHeader, TrafficClass
@@ -119,6 +124,46 @@ def status_to_message(status: RobotStatus, stamp: Time) -> SwarmStatusMessage:
         frames=to_message(FrameCountersMessage(), status.frames),
         traffic=[to_message(ClassTrafficMessage(), count) for count in status.traffic],
     )
+
+
+def radio_to_message(radio: RadioStatus, status: SwarmStatusMessage) -> RadioStatusMessage:
+    """Return the message with a robot's traffic and links, to be published with `status`."""
+    links = [
+        PeerLinkMessage(
+            robot=link.robot,
+            loss_in=-1.0 if link.loss_in is None else float(link.loss_in),
+            loss_out=-1.0 if link.loss_out is None else float(link.loss_out),
+            round_trip=-1.0 if link.round_trip_ns is None else link.round_trip_ns / 1e9,
+            lag=-1 if link.lag is None else link.lag,
+            problem=link.problem,
+        )
+        for link in radio.links
+    ]
+    return to_message(
+        RadioStatusMessage(),
+        radio,
+        stamp=status.stamp,
+        swarm=status.swarm,
+        robot=status.robot,
+        incarnation=status.incarnation,
+        links=links,
+    )
+
+
+def radio_from_message(message: RadioStatusMessage) -> RadioStatus:
+    """Return the traffic and links in a message; a figure out of range counts as not measured."""
+    links = tuple(
+        PeerLink(
+            robot=link.robot,
+            loss_in=link.loss_in if 0 <= link.loss_in <= 1 else None,
+            loss_out=link.loss_out if 0 <= link.loss_out <= 1 else None,
+            round_trip_ns=round(link.round_trip * 1e9) if 0 <= link.round_trip < math.inf else None,
+            lag=link.lag if link.lag >= 0 else None,
+            problem=link.problem,
+        )
+        for link in message.links
+    )
+    return from_message(RadioStatus, message, links=links)
 
 
 def flow_to_message(flow: FlowNotification, robot: str, stamp: Time) -> FlowControlMessage:

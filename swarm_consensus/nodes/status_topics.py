@@ -1,6 +1,6 @@
 """
-What consensus_node publishes about the swarm as this robot sees it: `swarm_status`, `misbehaviour`
-and its lines on `/diagnostics`.
+What consensus_node publishes about the swarm as this robot sees it: `swarm_status`, `radio_status`,
+`misbehaviour` and its lines on `/diagnostics`.
 
 Because it knows whether other robots are heard, it also has the node begin anew where none is heard
 after this host has got a new address.
@@ -13,7 +13,7 @@ from typing import ClassVar
 from diagnostic_msgs.msg import DiagnosticArray
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.msg import Misbehaviour, SwarmStatus
+from swarm_consensus.msg import Misbehaviour, RadioStatus, SwarmStatus
 from swarm_consensus.nodes import convert
 from swarm_consensus.nodes.consensus_diagnostics import diagnosis
 from swarm_consensus.nodes.host_addresses import AddressWatch
@@ -46,6 +46,7 @@ class StatusTopics(NodePart):
             )
 
         self._statuses = self._advertise(SwarmStatus, 'swarm_status', latched(1))
+        self._radio = self._advertise(RadioStatus, 'radio_status', latched(1))
         self._misbehaviour = self._advertise(
             Misbehaviour, 'misbehaviour', latched(context.values['decision_depth'])
         )
@@ -80,7 +81,11 @@ class StatusTopics(NodePart):
             self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))
             return
         self._status = output.status
-        self._statuses.publish(convert.status_to_message(output.status, stamp))
+        message = convert.status_to_message(output.status, stamp)
+        if output.status.radio is not None:
+            # Published first: views need it to interpret the silence of peers.
+            self._radio.publish(convert.radio_to_message(output.status.radio, message))
+        self._statuses.publish(message)
         name_conflicts, executor = self._name_conflicts, self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
