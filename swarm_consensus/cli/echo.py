@@ -21,10 +21,12 @@ from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.codec import Buffer, Codec
 from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.errors import MalformedError
-from swarm_consensus.transport.frame import FrameHeader, TrafficClass
+from swarm_consensus.transport.frame import FrameHeader, TrafficClass, direct_receiver
 from swarm_consensus.transport.hashes import swarm_hash
 
 _EXPANDER = Expander()
+# How often to look for the inbox topics of new robots.
+_GRAPH_PERIOD_S = 0.25
 
 
 class _Envelope(msgspec.Struct, array_like=True):
@@ -54,7 +56,7 @@ def describe(header: FrameHeader, batch: bytes, signature: bytes = b'') -> list[
         name = TrafficClass(header.traffic_class).name.lower()
     except ValueError:
         name = f'class {header.traffic_class}?'
-    way = f'{header.sender} -> {header.to or "all"}'
+    way = f'{header.sender} -> {direct_receiver(header) or header.to or "all"}'
     line = f'{way}  {name}  #{header.sequence}  {len(batch)} bytes'
     signed = '  signed' if signature else ''
     try:
@@ -165,8 +167,18 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         node = Node('swarm_echo', start_parameter_services=False, enable_rosout=False)
         qos = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
-        for topic in sorted(set(FRAME_TOPICS.values())):
-            node.create_subscription(Frame, topic, show, qos)
+        shared = set(FRAME_TOPICS.values())
+        subscribed: set[str] = set()
+
+        def subscribe() -> None:
+            topics = (topic for topic, _ in node.get_topic_names_and_types())
+            inboxes = {topic for topic in topics if topic.rsplit('/', 2)[0] in shared}
+            for topic in sorted((shared | inboxes) - subscribed):
+                node.create_subscription(Frame, topic, show, qos)
+                subscribed.add(topic)
+
+        subscribe()
+        node.create_timer(_GRAPH_PERIOD_S, subscribe)
         executor = make_executor()
         executor.add_node(node)
         print('listening to /swarm/frames/*', file=sys.stderr, flush=True)

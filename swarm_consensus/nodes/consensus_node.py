@@ -146,7 +146,7 @@ class ConsensusNode(ManagedNode):
         )
         receivers = expected_receivers(config.robot, config.robots, config.voters_max)
         self._frames = FrameTopics(
-            self, frames_qos, config.robot, receivers, self._simulation.reaches
+            self, frames_qos, config.robot, config.robots, receivers, self._simulation.reaches
         )
         context = PartContext(
             node=self,

@@ -21,12 +21,14 @@ from rclpy.subscription import Subscription
 
 from swarm_consensus.msg import Frame as FrameMessage
 from swarm_consensus.nodes.convert import FRAME_TOPICS
-from swarm_consensus.nodes.inbox_topics import InboxPublishers, inbox_topic
+from swarm_consensus.nodes.inbox_topics import InboxPublishers, group_topic, inbox_topic
 from swarm_consensus.nodes.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.runtime.events import Arrival, FrameArrived, FramesOutOfReach
 from swarm_consensus.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
 
 _CONTROL, _BULK = FRAME_TOPICS[TrafficClass.ELECTION], FRAME_TOPICS[TrafficClass.BULK]
+# The topics for direct frames below each shared topic. Beliefs use the inbox of bulk.
+_DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
 # A leader gets answers from all robots at once, so its queues grow with their number.
 _INBOX_DEPTH_PER_ROBOT = 2
 
@@ -40,7 +42,8 @@ class FrameTopics:
 
     :param node: owns the entities.
     :param robot: the name of this robot.
-    :param receivers: robots that it expects to exchange direct frames with.
+    :param robots: all robots that the configuration names.
+    :param receivers: robots that it expects to send direct frames to regularly.
     :param reaches: whether frames of a robot arrive here; None: all that DDS brings do.
     :param clock: monotonic, in seconds.
     """
@@ -50,6 +53,7 @@ class FrameTopics:
         node: LifecycleNode,
         qos: QoSProfile,
         robot: str,
+        robots: Sequence[str],
         receivers: Sequence[str],
         reaches: Callable[[str], bool] | None = None,
         clock: Callable[[], float] = time.monotonic,
@@ -71,18 +75,19 @@ class FrameTopics:
                 FrameMessage, topic, _never, qos, qos_overriding_options=overridable, raw=True
             )
             self.subscriptions.append(shared)
-            if topic in (_CONTROL, _BULK):
+            for name_of in _DIRECT_TOPICS.get(topic, ()):
                 # An inbox follows the remapping and the QoS overrides of its shared topic.
-                name, deeper = inbox_topic(shared.topic_name, robot), copy(shared.qos_profile)
-                deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(receivers)
+                name, deeper = name_of(shared.topic_name, robot), copy(shared.qos_profile)
+                deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(robots)
                 self.subscriptions.append(
                     node.create_subscription(FrameMessage, name, _never, deeper, raw=True)
                 )
-        self._inboxes = {
-            topic: InboxPublishers(node, each.topic_name, each.qos_profile, receivers, clock)
-            for topic, each in self._publishers.items()
-            if topic in (_CONTROL, _BULK)
-        }
+        self._inboxes: dict[str, InboxPublishers] = {}
+        for topic, grouped in ((_CONTROL, set(robots) - {robot}), (_BULK, set())):
+            model = self._publishers[topic]
+            self._inboxes[topic] = InboxPublishers(
+                node, model.topic_name, model.qos_profile, receivers, grouped, clock
+            )
         self._by_class = {
             int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
             for each, topic in FRAME_TOPICS.items()

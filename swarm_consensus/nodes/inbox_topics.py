@@ -2,9 +2,10 @@
 Inbox topics, which carry a direct frame to its receiver only.
 
 Every robot subscribes to two topics of its own. DDS announces each publisher to all participants,
-so a robot has publishers only for the inboxes that it needs: from the start where it or the
-receiver is one of the first voters, and otherwise once it sends there regularly. Other direct
-frames take the shared topics, which are already connected.
+so a robot has publishers only for the inboxes that it needs: from the start for its ring neighbours
+and where either robot is one of the first voters, and otherwise once it sends there regularly.
+Other direct frames take a *detour* over a topic that is already connected: urgent ones that of the
+receiver's group, and the rest a shared topic.
 
 Content filters are no alternative. Cyclone DDS and the rclpy of Jazzy have none, and Fast DDS
 applies at most 32 at the writer and adds 16 bytes for each to every packet.
@@ -23,13 +24,16 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
 from swarm_consensus.msg import Frame as FrameMessage
+from swarm_consensus.runtime.overlay import ring_neighbours
 
+# Part of the wire format.
+GROUPS = 16
 # Bounds the publishers of a swarm in which all robots vote.
 VOTERS_PREPARED_MAX = 7
 # A publisher is created after this much traffic within the window. Announcing one costs about as
 # much as sending these bytes to all robots.
 REGULAR_BYTES = 4_000
-REGULAR_FRAMES = 6
+REGULAR_FRAMES = 12
 WINDOW_S = 30.0
 # A subscription drops frames until it has discovered their publisher, which cannot tell when that
 # is. So a new publisher stays unused while DDS may still be repeating a lost announcement.
@@ -49,15 +53,21 @@ def inbox_topic(shared_topic: str, robot: str) -> str:
     return f'{shared_topic}/to/{token}'
 
 
+def group_topic(shared_topic: str, robot: str) -> str:
+    """Return the name of the topic that a robot shares with the others of its group."""
+    return f'{shared_topic}/group/g{sha256(robot.encode()).digest()[0] % GROUPS}'
+
+
 def expected_receivers(robot: str, robots: Sequence[str], voters_max: int) -> list[str]:
     """Return the robots to create publishers for at the start, so a new leader needs none."""
     voters = robots[: min(voters_max or VOTERS_PREPARED_MAX, VOTERS_PREPARED_MAX)]
-    return [each for each in (robots if robot in voters else voters) if each != robot]
+    expected = robots if robot in voters else (*voters, *ring_neighbours(robot, robots))
+    return [each for each in dict.fromkeys(expected) if each != robot]
 
 
 @dataclass(slots=True)
 class _Detour:
-    """Traffic for one inbox on the shared topics, since a window began or a publisher was made."""
+    """Detoured traffic for one inbox, since a window began or a publisher was made."""
 
     since_s: float
     frames: int = 0
@@ -71,6 +81,7 @@ class InboxPublishers:
 
     :param topic: the shared topic, after remapping.
     :param receivers: robots whose publishers are created at once.
+    :param others: robots for whose groups publishers are created at once.
     :param clock: monotonic, in seconds.
     """
 
@@ -80,6 +91,7 @@ class InboxPublishers:
         topic: str,
         qos: QoSProfile,
         receivers: Iterable[str],
+        others: Iterable[str],
         clock: Callable[[], float],
     ) -> None:
         self._node = node
@@ -88,11 +100,14 @@ class InboxPublishers:
         self._clock = clock
         self._handles: list[Any] = []
         self._detours: dict[str, _Detour] = {}
-        self._ready = {robot: self._create(robot) for robot in receivers}
+        self._ready = {robot: self._create(inbox_topic(topic, robot)) for robot in receivers}
+        groups = {group_topic(topic, robot) for robot in others if robot not in self._ready}
+        self._groups = {group: self._create(group) for group in sorted(groups)}
 
     def destroy(self) -> None:
         """Destroy the publishers."""
         self._ready.clear()
+        self._groups.clear()
         self._detours.clear()
         while self._handles:
             self._handles.pop().destroy_when_not_in_use()
@@ -108,7 +123,8 @@ class InboxPublishers:
             publish(data)
         elif self._node.count_subscribers(inbox_topic(self._topic, robot)):
             self._count_detour(robot, len(data))
-            self._ready.get(robot, to_all)(data)
+            detour = self._groups.get(group_topic(self._topic, robot), to_all)
+            self._ready.get(robot, detour)(data)
 
     def _count_detour(self, robot: str, size: int) -> None:
         """Count a frame, and create the robot's publisher or make it ready when that is due."""
@@ -120,16 +136,17 @@ class InboxPublishers:
         detour.size += size
         if detour.publish is None:
             if detour.frames >= REGULAR_FRAMES or detour.size >= REGULAR_BYTES:
-                self._detours[robot] = _Detour(now_s, publish=self._create(robot))
+                publish = self._create(inbox_topic(self._topic, robot))
+                self._detours[robot] = _Detour(now_s, publish=publish)
             return
         delay_s = TRANSFER_DISCOVERY_S if detour.size >= TRANSFER_BYTES else DISCOVERY_S
         if now_s - detour.since_s >= delay_s:
             self._ready[robot] = detour.publish
             del self._detours[robot]
 
-    def _create(self, robot: str) -> Publish:
+    def _create(self, topic: str) -> Publish:
         # Node.create_publisher would change lists that the executor's thread iterates over.
-        topic, qos = inbox_topic(self._topic, robot), self._qos.get_c_qos_profile()
+        qos = self._qos.get_c_qos_profile()
         with self._node.handle:
             handle = _rclpy.Publisher(self._node.handle, FrameMessage, topic, qos)
         self._handles.append(handle)

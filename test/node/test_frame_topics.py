@@ -24,7 +24,7 @@ def link(ros_environment):
     """The topics of a robot, and a function by which another one sends frames of some classes."""
     with NodeProbe('/robot_2') as probe:
         node = LifecycleNode('consensus_node', namespace='/robot_1', context=probe.context)
-        topics = FrameTopics(node, QoSProfile(depth=10), 'robot_1', [])
+        topics = FrameTopics(node, QoSProfile(depth=10), 'robot_1', [], [])
         publishers = {
             each: probe.publisher(FrameMessage, FRAME_TOPICS[each]) for each in (LOG, BELIEF, BULK)
         }

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import sys
+import time
+
 import pytest
 from rclpy.lifecycle import LifecycleNode
 from rclpy.qos import QoSProfile, ReliabilityPolicy
@@ -10,6 +13,7 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.nodes import inbox_topics
 from swarm_consensus.nodes.frame_topics import FrameTopics
+from swarm_consensus.runtime.overlay import ring_neighbours
 from swarm_consensus.transport.frame import DIRECT_MARK, VERSION, Frame, FrameHeader, TrafficClass
 
 LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
@@ -18,13 +22,14 @@ LOG, BELIEF, BULK = TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK
 class Robot:
     """Frame topics with a manual clock. Within one participant, DDS delivers during `publish`."""
 
-    def __init__(self, context, name, receivers=(), arguments=()):
+    def __init__(self, context, name, receivers=(), arguments=(), others=()):
         self.name, self.now_s = name, 0.0
         self.node = LifecycleNode(
             f'node_{id(self)}', context=context, cli_args=['--ros-args', *arguments]
         )
+        robots = [name, *receivers, *others]
         self.topics = FrameTopics(
-            self.node, QoSProfile(depth=20), name, receivers, clock=lambda: self.now_s
+            self.node, QoSProfile(depth=20), name, robots, receivers, clock=lambda: self.now_s
         )
         self.node.trigger_configure()
         self.node.trigger_activate()
@@ -70,9 +75,29 @@ def test_a_direct_frame_reaches_only_its_receiver(robot, name):
 )
 def test_regular_frames_take_the_shared_topic_until_discovery_is_over(robot, size, delay_s):
     sender, receiver, other = robot('a'), robot('b'), robot('c')
-    for sender.now_s, overheard in ((0, 10), (0.9 * delay_s, 10), (delay_s, 0)):
-        sender.send('b', 10, size=size)
-        assert (len(receiver.take()), len(other.take())) == (10, overheard)
+    for sender.now_s, overheard in ((0, 15), (0.9 * delay_s, 15), (delay_s, 0)):
+        sender.send('b', 15, size=size)
+        assert (len(receiver.take()), len(other.take())) == (15, overheard)
+
+
+def test_a_rare_urgent_frame_reaches_only_the_group_of_its_receiver(robot):
+    # SHA-256 of these names begins with 0x3e, 0x2e and 0x18.
+    sender, others = robot('a', [], [], 'bcd'), [robot(name) for name in 'bcd']
+    sender.send('b')
+    assert [each.take() for each in others] == [[LOG], [LOG], []]
+    assert sender.node.count_subscribers('/swarm/frames/control/group/g14') == 2
+
+
+def test_swarm_echo_shows_direct_frames_of_robots_that_start_later(robot, processes):
+    echo = processes.start([sys.executable, '-m', 'swarm_consensus.cli.main', 'echo'], 'echo')
+    echo.wait_for_output('listening')
+    sender, _ = robot('a', ['b'], [], ['c']), robot('c')
+    deadline = time.monotonic() + WAIT_S
+    for to, kind in (('b', LOG), ('b', BELIEF), ('c', LOG)):
+        while f'a -> {to}  {kind.name.lower()}' not in echo.output:
+            assert time.monotonic() < deadline
+            sender.send(to, kind=kind)
+            time.sleep(0.1)
 
 
 def test_rare_frames_create_no_publisher(robot):
@@ -120,4 +145,5 @@ def test_only_the_first_voters_prepare_for_all_robots(voters_max, voters):
     robots = [f'r{each}' for each in range(100)]
     assert inbox_topics.expected_receivers('r0', robots, voters_max) == robots[1:]
     for name in (robots[voters], 'guest'):
-        assert inbox_topics.expected_receivers(name, robots, voters_max) == robots[:voters]
+        expected = inbox_topics.expected_receivers(name, robots, voters_max)
+        assert sorted(expected) == sorted({*robots[:voters], *ring_neighbours(name, robots)})
