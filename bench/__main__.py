@@ -42,6 +42,7 @@ MODULES = (
     'shared_state',
     'fusion_rounds',
     'traffic',
+    'radio',
     'in_process',
     'overload',
     'models',

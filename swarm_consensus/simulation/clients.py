@@ -259,7 +259,7 @@ class Clients:
     def _timeout_ns(self) -> int:
         if not self._must:
             return self._random.choice(self._plan.timeouts_ns)
-        return WELL_NS * (BUDGET_FACTOR if self._plan.configs[0].bytes_per_second else 1)
+        return WELL_NS * (BUDGET_FACTOR if self._plan.configs[0].rate_per_peer else 1)
 
     def _note(self, attempt: _Try, what: object) -> None:
         self._world.observer.noted(

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from swarm_consensus.protocols.raft import Persist, Restored, Role
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.facts import Facts, InvariantBroken, RobotFacts
+from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.invariants import (
     AgreedOutcomes,
     AgreedWords,
@@ -26,10 +26,7 @@ from swarm_consensus.simulation.invariants import (
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.oracle import Oracle
 from swarm_consensus.simulation.probe import Probe
-from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.frame import Frame, TrafficClass
-
-_EXPANDER = Expander()
 
 
 class InvariantChecker(Observer):
@@ -42,6 +39,7 @@ class InvariantChecker(Observer):
 
     def __init__(self) -> None:
         self.facts = Facts()
+        self._reader = FrameReader()
         oracle = Oracle()
         self.exactly_once = ExactlyOnce(self.facts, oracle)
         self.reads = ReadLinearizability(self.facts, oracle)
@@ -92,16 +90,14 @@ class InvariantChecker(Observer):
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
         """Tell what elections and agreements say; the rest is seen on disks."""
-        for header, batch, _signature in frames:
-            if header.traffic_class == TrafficClass.AGREEMENT:
-                for item in MESSAGES.inspect_batch(_EXPANDER.expand(batch)):
-                    self._words.said(self.facts.robots[robot], item.message)
-            if header.traffic_class != TrafficClass.ELECTION:
-                continue
-            facts = self.facts.robots[robot]
-            for item in MESSAGES.inspect_batch(_EXPANDER.expand(batch)):
-                for rule in self._on_tell:
-                    rule.told(facts, ','.join(item.to), item.message)
+        for frame in frames:
+            if frame.header.traffic_class == TrafficClass.AGREEMENT:
+                for _, message in self._reader.messages(frame):
+                    self._words.said(self.facts.robots[robot], message)
+            elif frame.header.traffic_class == TrafficClass.ELECTION:
+                for to, message in self._reader.messages(frame):
+                    for rule in self._on_tell:
+                        rule.told(self.facts.robots[robot], to, message)
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
         """Tell of the write, then take it in."""

@@ -60,6 +60,10 @@ def draw(seed: int) -> Plan:
     """Draw everything from a seed."""
     random = Random(f'{seed}/plan')
     count = random.choice([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7])
+    # In these swarms most robots are not neighbours. They have no agreed subjects, which are slow.
+    large = seed % 16 == 14
+    if large:
+        count = Random(f'{seed}/large').randint(8, 12)
     robots = tuple(f'r{n + 1}' for n in range(count))
     heartbeat_ticks = random.choice([1, 2, 3])
     ranks = random.choice([1, 1, 2, 9])
@@ -106,11 +110,11 @@ def draw(seed: int) -> Plan:
     absent = {'Changes' if damaged else 'Rots', 'Drifts' if leases else ''}
     absent.add('Rots' if copied else 'Rollbacks')
     return Plan(
-        configs=configs,
+        configs=_draw_older(seed, configs),
         clocks=tuple(1000 + random.randint(-spread, spread) for _ in robots),
         # An epoch of the level agreed is some hundred frames: such a seed is shorter.
         # Where robots listen for their names first, all of it takes longer.
-        troubled_ns=random.choice([1, 3, 5]) * SECOND // (2 if agreed.subjects else 1)
+        troubled_ns=random.choice([1, 3, 5]) * SECOND // (2 if agreed.subjects or large else 1)
         + 3 * SECOND * copied,
         clients=random.choice([1, 2, 3, 5]),
         think_ns=random.choice([20, 100, 300]) * MILLISECOND,
@@ -131,6 +135,14 @@ def draw(seed: int) -> Plan:
     )
 
 
+def _draw_older(seed: int, configs: tuple[RuntimeConfig, ...]) -> tuple[RuntimeConfig, ...]:
+    """In every eleventh seed, limit one robot to the last format without direct frames."""
+    if seed % 11 != 8:
+        return configs
+    older = Random(f'{seed}/older').choice(configs)
+    return tuple(replace(each, format_max=13) if each is older else each for each in configs)
+
+
 def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:
     """
     Draw who shares state: every seventh seed has some, the others are the runs that they were.
@@ -144,7 +156,7 @@ def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:
         common,
         # Where there are bytes for little more than heartbeats, digests must not take them.
         shared_digest_ns=random.choice([20, 20, 100, 500]) * MILLISECOND
-        if not common.bytes_per_second
+        if not common.rate_per_peer
         else SECOND // 2,
         # Robots that are only away are settled as well.
         shared_retire_ns=random.choice([0, SECOND // 5, SECOND // 2, 86_400 * SECOND]),
@@ -162,7 +174,10 @@ def _draw_budget(seed: int, common: RuntimeConfig) -> RuntimeConfig:
     random = Random(f'{seed}/budget')
     heartbeats = SECOND // (common.tick_ns * common.heartbeat_ticks)
     rate = heartbeats * random.choice([600, 1_000, 3_000])
-    return replace(common, bytes_per_second=rate, linger_ns=random.choice([0, 2, 20]) * MILLISECOND)
+    common = replace(common, linger_ns=random.choice([0, 2, 20]) * MILLISECOND)
+    if random.random() < 0.35:
+        return replace(common, radio_bytes_per_second=rate * max(1, len(common.robots) - 1))
+    return replace(common, bytes_per_second=rate)
 
 
 @value

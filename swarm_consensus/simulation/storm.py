@@ -172,7 +172,7 @@ class Storm:
         self._wait(until_ns)
 
     def _healed_by_ns(self) -> int:
-        budgeted = bool(self._plan.configs[0].bytes_per_second)
+        budgeted = bool(self._plan.configs[0].rate_per_peer)
         return self.world.now_ns + HEALED_NS_MAX * (BUDGET_FACTOR if budgeted else 1)
 
     def _share(self) -> None:

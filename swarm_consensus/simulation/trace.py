@@ -12,17 +12,18 @@ from collections.abc import Sequence
 from swarm_consensus.protocols.raft import Persist, Restored
 from swarm_consensus.runtime.events import Output, StatusReport
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.trace_lines import TraceLines
-from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.frame import Frame
-
-_EXPANDER = Expander()
 
 
 class Trace(TraceLines, Observer):
     """The trace of one run of robots."""
+
+    def __init__(self, lines_max: int = 0) -> None:
+        super().__init__(lines_max)
+        self._reader = FrameReader()
 
     def booted(
         self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
@@ -40,13 +41,13 @@ class Trace(TraceLines, Observer):
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
         """Take frames in."""
-        for header, batch, _signature in frames:
+        for frame in frames:
+            header, batch, _signature = frame
             self._hash.update(f'{now_ns} {header.sender} {header.to} {header.sequence} '.encode())
             self._hash.update(batch)
             if self._verbose:
-                for item in MESSAGES.inspect_batch(_EXPANDER.expand(batch)):
-                    to = ','.join(item.to) or 'all'
-                    self._line(now_ns, robot, f'-> {to}: {item.message!r}')
+                for to, message in self._reader.messages(frame):
+                    self._line(now_ns, robot, f'-> {to or "all"}: {message!r}')
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
         """Take outputs in."""

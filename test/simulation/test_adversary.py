@@ -24,6 +24,7 @@ from swarm_consensus.protocols.agreement.quorum import Thresholds
 from swarm_consensus.simulation.adversary.arena import SCRIPTS, Arena, Report, run_seed
 from swarm_consensus.simulation.adversary.liars import LIARS
 from swarm_consensus.simulation.adversary.plan import draw
+from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.report import failure_text
 from swarm_consensus.simulation.adversary.styles import STYLES
 from swarm_consensus.simulation.adversary.trace import Trace
@@ -59,7 +60,7 @@ def test_the_seeds_hold_every_size_strategy_and_style() -> None:
     for plan in plans:
         assert plan.faults == (plan.robots - 1) // (3 if plan.lies else 2)
         assert len(plan.liars) + len(plan.crashes) <= plan.faults
-    assert {plan.style for plan in plans} == {*STYLES, *SCRIPTS}
+    assert {plan.style for plan in plans} == {*STYLES, *SCRIPTS, RADIO}
     lied = Counter(
         (name, plan.common)
         for plan in plans

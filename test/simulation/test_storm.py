@@ -47,7 +47,8 @@ def test_storms_are_storms() -> None:
     for report in reports:
         for name, count in report.outcomes.items():
             outcomes[name] = outcomes.get(name, 0) + count
-    assert {report.robots for report in reports} == {1, 2, 3, 4, 5, 6, 7}
+    assert {min(report.robots, 8) for report in reports} == set(range(1, 9))
+    assert {'SmallMtus', 'Congestion'} <= {name for each in reports for name in each.troubles}
     assert sum(report.crashes for report in reports) > 300
     assert sum(report.term > 3 for report in reports) > 20
     assert sum(report.epochs for report in reports) > 400

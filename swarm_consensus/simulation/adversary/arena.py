@@ -31,6 +31,7 @@ from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER, Coin
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER, ThrowsFollower
 from swarm_consensus.simulation.adversary.liars import LIARS, Battlefield, Liar, Sent
 from swarm_consensus.simulation.adversary.plan import Plan, draw
+from swarm_consensus.simulation.adversary.radio import RADIO, RadioOrder
 from swarm_consensus.simulation.adversary.robot import SUBJECT, Disk, Robot, Step
 from swarm_consensus.simulation.adversary.scripted import Conspiracy, Scripted
 from swarm_consensus.simulation.adversary.styles import STYLES, Flight, Style
@@ -147,7 +148,8 @@ class Arena:
         if script is not None:
             conspiracy = Conspiracy(self._mint, plan.faults, tuple(plan.liars), names, pieces)
             return script(random, plan.robots, plan.honest, self._peek, conspiracy)
-        return STYLES[plan.style](random, plan.robots, plan.honest, self._peek)
+        style = RadioOrder if plan.style == RADIO else STYLES[plan.style]
+        return style(random, plan.robots, plan.honest, self._peek)
 
     def _peek(self, epoch: int, proposer: int, round_: int) -> int | None:
         return self._mint.peek(coin_name(SUBJECT, epoch, proposer, round_))

@@ -9,6 +9,7 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS
+from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.styles import STYLES
 
 # (robots, weight of the draw): small swarms break as well as large ones, and are far faster.
@@ -29,7 +30,7 @@ class Plan:
     :param robots: n; f, `faults`, follows from it.
     :param lies: whether the faulty robots may do anything, or only crash.
     :param common: whether the coin is a common one.
-    :param style: how messages are ordered, see styles.py.
+    :param style: how messages are ordered, see styles.py and radio.py.
     :param liars: strategy of each robot that lies, by its place.
     :param crashes: the step in which a robot crashes for good, by its place.
     :param restarts: how many reboots of honest robots there are at most.
@@ -79,6 +80,8 @@ def draw(seed: int) -> Plan:
     common = lies and random.random() < 0.6
     script = COIN_FOLLOWER if common else THROWS_FOLLOWER
     style = random.choice([*STYLES, script, script])
+    if style != script and seed % 9 == 5:
+        style = RADIO
     faulty = random.sample(range(robots), faults if random.random() < 0.9 else faults - 1)
     liars: dict[int, str] = {}
     if lies:

@@ -13,7 +13,14 @@ from swarm_consensus.simulation.nemesis.clocks import Drifts, Stalls
 from swarm_consensus.simulation.nemesis.disks import FullDisks, Rots, SlowDisks
 from swarm_consensus.simulation.nemesis.people import Changes, Transfers
 from swarm_consensus.simulation.nemesis.power import Blackouts, Crashes, Flickers
-from swarm_consensus.simulation.nemesis.radio import Clogs, Cuts, Gaps, Weather
+from swarm_consensus.simulation.nemesis.radio import (
+    Clogs,
+    Congestion,
+    Cuts,
+    Gaps,
+    SmallMtus,
+    Weather,
+)
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.nemesis.undone import Rollbacks
 from swarm_consensus.simulation.plan import Plan
@@ -25,6 +32,8 @@ SOURCES: tuple[tuple[type[Trouble], float, float], ...] = (
     (Cuts, 0.6, 1.0),
     (Clogs, 0.3, 1.0),
     (Gaps, 0.3, 0.5),
+    (SmallMtus, 0.3, 0.5),
+    (Congestion, 0.25, 0.5),
     (Stalls, 0.3, 0.7),
     (Drifts, 0.2, 0.5),
     (FullDisks, 0.2, 0.5),

@@ -1,10 +1,10 @@
-"""Troubles of the radio: bad weather, cut, missing and clogged links."""
+"""Troubles of the radio: bad weather, small MTUs, congestion, and broken links."""
 
 from __future__ import annotations
 
 from swarm_consensus.runtime.config import MILLISECOND
 from swarm_consensus.simulation.nemesis.trouble import Trouble
-from swarm_consensus.simulation.network import Faults
+from swarm_consensus.simulation.network import MTU, Faults
 
 
 class Weather(Trouble):
@@ -24,6 +24,41 @@ class Weather(Trouble):
         """Let the sun shine."""
         super().heal()
         self.world.network.faults = Faults()
+
+
+class SmallMtus(Trouble):
+    """A small MTU: on all robots it multiplies fragments, on one it drops large packets."""
+
+    def strike(self) -> None:
+        """Change the MTU of the radio or of one robot."""
+        network = self.world.network
+        if self.random.random() < 0.5:
+            network.mtu, network.mtus = self.random.choice([576, 1_280, MTU]), {}
+        else:
+            network.mtu, network.mtus = MTU, {self.victim(): self.random.choice([1_280, 1_400])}
+        self.note(f'MTU: {network.mtu}, except {network.mtus}')
+
+    def heal(self) -> None:
+        """Restore the default MTU."""
+        super().heal()
+        self.world.network.mtu, self.world.network.mtus = MTU, {}
+
+
+class Congestion(Trouble):
+    """A slow channel that all robots share, so that frames wait and queues overflow."""
+
+    def strike(self) -> None:
+        """Change the capacity of the channel and the length of the queues."""
+        network = self.world.network
+        megabits = self.random.choice([1, 2, 6, 20])
+        network.bits_per_second = megabits * 1_000_000
+        network.queue_packets = self.random.choice([16, 64, 256])
+        self.note(f'channel: {megabits} Mbit/s, queues of {network.queue_packets} packets')
+
+    def heal(self) -> None:
+        """Remove the limit."""
+        super().heal()
+        self.world.network.bits_per_second = 0
 
 
 class Cuts(Trouble):

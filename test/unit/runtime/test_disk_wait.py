@@ -27,7 +27,7 @@ from swarm_consensus.runtime.keyvalue_events import KeyValueRequest, KeyValueRes
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage.port import Storage
 from swarm_consensus.storage.recovery import SqlitePlace, open_recovering
-from swarm_consensus.transport.frame import Frame
+from swarm_consensus.transport.frame import Frame, direct_receiver
 
 
 def test_a_leader_stays_while_the_disks_of_all_its_followers_stall() -> None:
@@ -117,7 +117,11 @@ class Robot:
     def send(self, frames: Sequence[Frame]) -> None:
         for other in self._others:
             if other is not self:
-                other._frames.extend(FrameArrived(*frame) for frame in frames)
+                other._frames.extend(
+                    FrameArrived(*frame)
+                    for frame in frames
+                    if direct_receiver(frame.header) in ('', other.name)
+                )
                 other.wake()
 
     def wait(self, timeout_s: float) -> None:

@@ -1,0 +1,223 @@
+"""
+Traffic against fleet size, and progress on bad links. `format_max: 13` is the comparison.
+
+    python -m bench.radio [PART ...] [--small] [--plot docs/traffic.png]
+
+The parts `fleet`, `beliefs` and `links` count real processes in network namespaces, and need root,
+iproute2 and nftables. `channel` and `curve` are simulated. `plot` draws the points that `fleet` and
+`curve` have last saved.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterator, Sequence
+import json
+from pathlib import Path
+import shutil
+import sys
+from typing import Any, NamedTuple
+
+from bench import radio_simulated
+from bench.as_tested import SUPPORT
+from bench.rows import percentile, row
+
+Rows = list[dict[str, Any]]
+DIRECT, BROADCAST = 0, 13
+NAMES = {BROADCAST: 'format 13', DIRECT: 'direct'}
+PLOT = Path('build/traffic.png')
+REAL = ('fleet', 'beliefs', 'links')
+PARTS = (*REAL, 'channel', 'curve', 'plot')
+
+
+class Sizes(NamedTuple):
+    """Numbers of robots, and the file that keeps the points of the plot between runs."""
+
+    real: tuple[int, int, int, int]
+    simulated: tuple[int, ...]
+    points: Path
+
+
+FULL = Sizes((3, 10, 20, 40), (3, 5, 10, 20, 40, 70, 100), Path('build/traffic.json'))
+SMALL = Sizes((2, 3, 4, 6), (3, 6, 10), Path('build/traffic_small.json'))
+
+
+def rows(parts: Sequence[str] = PARTS, sizes: Sizes = FULL, plot: Path = PLOT) -> Rows:
+    """Measure the parts. Rows are printed at once, so that a later failure does not lose them."""
+    if set(parts) & set(REAL):
+        _require_namespaces()
+    result = []
+    for part, measure in (
+        ('fleet', _fleet), ('beliefs', _beliefs), ('links', _links),
+        ('channel', _channel), ('curve', _curve),
+    ):  # fmt: skip
+        if part in parts:
+            print(f'radio: {part} ...', file=sys.stderr)
+            for each in measure(sizes):
+                print(f'  {each["name"]}: {each["value"]:.4g} {each["unit"]}', file=sys.stderr)
+                result.append(each)
+    if 'plot' in parts:
+        _draw(sizes.points, plot)
+    return result
+
+
+def _require_namespaces() -> None:
+    """Make the test support importable, and exit if this machine cannot run the real parts."""
+    sys.path.insert(0, str(SUPPORT))
+    from swarm_testing.namespaces import NamespacesUnavailable
+    from swarm_testing.packet_filter import Loopback
+
+    try:
+        with Loopback():
+            if shutil.which('nft') is None:
+                raise NamespacesUnavailable('there is no command `nft`')
+    except NamespacesUnavailable as error:
+        sys.exit(
+            f'the radio bench needs root, iproute2 and nftables ({error}).\n'
+            'The simulated parts run without them: python -m bench.radio channel curve plot'
+        )
+
+
+def _compared(name: str, new: float, old: float, unit: str, goal: float | None = None) -> Any:
+    return row(name, new, unit, goal=goal, peer=NAMES[BROADCAST], peer_value=old)
+
+
+def _idle_rows(name: str, new: Sequence[float], old: Sequence[float], goals: bool) -> Rows:
+    return [
+        _compared(f'{name}: packets', new[0], old[0], '1/s', 500 if goals else None),
+        _compared(f'{name}: bytes', new[1] / 1e3, old[1] / 1e3, 'kB/s', 150 if goals else None),
+    ]
+
+
+def _fleet(sizes: Sizes) -> Iterator[dict[str, Any]]:
+    from bench.radio_fleet import without_subjects
+
+    few, some, many, most = sizes.real
+    idle, puts = {}, {}
+    for robots in (few, some, many):
+        for kind in NAMES:
+            idle[kind, robots], puts[kind, robots] = without_subjects(robots, kind, robots != some)
+        pair = idle[DIRECT, robots], idle[BROADCAST, robots]
+        yield from _idle_rows(f'{robots} robots idle', *pair, goals=robots == many)
+    new, old, name = puts[DIRECT, many], puts[BROADCAST, many], f'one put among {many} robots'
+    yield _compared(f'{name}: packets', new.packets, old.packets, 'packets', 45)
+    yield _compared(f'{name}: bytes', new.size / 1e3, old.size / 1e3, 'kB')
+    yield _compared(f'{name}: p50', new.p50_ms, old.p50_ms, 'ms')
+    slower = new.p50_ms / puts[DIRECT, few].p50_ms, old.p50_ms / puts[BROADCAST, few].p50_ms
+    yield _compared(f'{name}: p50 against {few} robots', *slower, 'times', 3)
+    _save(sizes.points, 'measured', idle)
+    # No goal needs format 13 at this size, where it sends about 20,000 packets a second.
+    largest = idle[DIRECT, most] = without_subjects(most, DIRECT, False)[0]
+    _save(sizes.points, 'measured', idle)
+    yield row(f'{most} robots idle: packets', largest.packets, '1/s')
+    yield row(f'{most} robots idle: bytes', largest.size / 1e3, 'kB/s')
+    own = {n: (idle[DIRECT, n].packets - idle[DIRECT, n].dds_packets) / n for n in (some, most)}
+    name = f'idle packets per robot without DDS announcements, {most} against {some} robots'
+    yield row(name, own[most] / own[some], 'times', goal=1.5)
+    for robots in (some, many, most):
+        name, traffic = f'DDS announcements of {robots} robots', idle[DIRECT, robots]
+        yield row(f'{name}: packets', traffic.dds_packets, '1/s')
+        yield row(f'{name}: bytes', traffic.dds_size / 1e3, 'kB/s')
+    # Each participant announces itself to every other, and the simulation omits that traffic.
+    robots = sizes.simulated[-1]
+    name, factor = f'DDS announcements of {robots} robots, extrapolated', (robots / most) ** 2
+    yield row(f'{name}: packets', largest.dds_packets * factor, '1/s')
+    yield row(f'{name}: share of 20 Mbit/s', _share(largest.dds_size * factor), '%')
+
+
+def _beliefs(sizes: Sizes) -> Rows:
+    from bench.radio_fleet import BELIEF_HZ, with_subject
+
+    robots = sizes.real[2]
+    (idle, new), (old_idle, old) = with_subject(robots, DIRECT), with_subject(robots, BROADCAST)
+    name = f'{robots} robots, each with {BELIEF_HZ} beliefs a second'
+    return [
+        *_idle_rows(f'{robots} robots idle with a committed subject', idle, old_idle, goals=True),
+        _compared(f'{name}: packets', new.packets, old.packets, '1/s', old.packets / 5),
+        _compared(f'{name}: bytes', new.size / 1e3, old.size / 1e3, 'kB/s'),
+    ]
+
+
+def _links(_: Sizes) -> Rows:
+    from bench import radio_links
+
+    return radio_links.rows()
+
+
+def _share(bytes_per_second: float) -> float:
+    return 100 * 8 * bytes_per_second / radio_simulated.BITS_PER_SECOND
+
+
+def _channel(sizes: Sizes) -> Iterator[dict[str, Any]]:
+    most = sizes.simulated[-1]
+    for robots, seconds in ((most // 5, 10), (most // 2, 10), (most, 40)):
+        run = radio_simulated.loaded(robots, seconds)
+        name = f'{robots} simulated robots, 10 % loss, 5 decisions/s'
+        yield row(f'{name}: packets', run.packets, '1/s')
+        yield row(f'{name}: share of 20 Mbit/s', _share(run.size), '%', goal=30)
+    yield row(f'{name}: to each voter, p99', percentile(run.voters_ms, 99), 'ms', goal=100)
+    yield row(f'{name}: to each learner, p99', percentile(run.learners_ms, 99), 'ms', goal=400)
+    yield row(f'{name}: missing at a robot', run.missing, 'decisions', goal=0)
+
+
+def _curve(sizes: Sizes) -> Iterator[dict[str, Any]]:
+    idle = {}
+    for robots in sizes.simulated:
+        for kind in NAMES:
+            idle[kind, robots] = radio_simulated.idle(robots, kind)
+        pair = idle[DIRECT, robots], idle[BROADCAST, robots]
+        yield from _idle_rows(f'{robots} simulated robots idle', *pair, goals=False)
+    _save(sizes.points, 'simulated', idle)
+
+
+def _save(file: Path, source: str, idle: dict[tuple[int, int], Any]) -> None:
+    """Keep (format_max, robots, packets/s, kB/s) of one source beside those of the other."""
+    points = json.loads(file.read_text()) if file.exists() else {}
+    points[source] = [(*key, traffic[0], traffic[1] / 1e3) for key, traffic in idle.items()]
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(json.dumps(points))
+
+
+def _draw(file: Path, plot: Path) -> None:
+    from matplotlib.figure import Figure
+
+    if not file.exists():
+        sys.exit(f'{file} is missing: run the part `fleet` or `curve` first')
+    sources = json.loads(file.read_text())
+    styles = {'measured': ('o', 'measured'), 'simulated': ('-', 'simulated (no DDS announcements)')}
+    ticks = sorted({point[1] for points in sources.values() for point in points})
+    figure = Figure(figsize=(9, 4), layout='constrained')
+    figure.suptitle('Traffic of a whole idle swarm')
+    for axes, column, unit in zip(figure.subplots(1, 2), (2, 3), ('packets', 'kB'), strict=True):
+        for kind, color in ((BROADCAST, 'tab:orange'), (DIRECT, 'tab:blue')):
+            for source, points in sources.items():
+                x, y = ([each[at] for each in points if each[0] == kind] for at in (1, column))
+                style, label = styles[source]
+                axes.loglog(x, y, style, color=color, label=f'{NAMES[kind]}, {label}')
+        axes.set(xlabel='robots', ylabel=f'{unit} per second')
+        axes.set_xticks(ticks, map(str, ticks))
+        axes.set_xticks([], minor=True)
+        axes.grid(alpha=0.3)
+    figure.legend(*axes.get_legend_handles_labels(), loc='outside lower center', ncols=2)
+    plot.parent.mkdir(parents=True, exist_ok=True)
+    figure.savefig(plot, dpi=100)
+    print(f'plot written to {plot}', file=sys.stderr)
+
+
+def main() -> None:
+    """Run the parts that the command line names."""
+    from bench.__main__ import table
+
+    parser = argparse.ArgumentParser(description='Run parts of the radio bench.')
+    parser.add_argument('parts', nargs='*', default=PARTS, help=f'of {", ".join(PARTS)} (all)')
+    parser.add_argument('--small', action='store_true', help='few robots; goals do not apply')
+    parser.add_argument('--plot', type=Path, default=PLOT, help=f'file of the plot ({PLOT})')
+    given = parser.parse_args()
+    if unknown := set(given.parts) - set(PARTS):
+        parser.error(f'unknown parts: {", ".join(sorted(unknown))}')
+    if measured := rows(given.parts, SMALL if given.small else FULL, given.plot):
+        print(table(measured))
+
+
+if __name__ == '__main__':
+    main()

@@ -1,0 +1,127 @@
+"""
+Traffic of real robots that share the loopback device of one network namespace.
+
+The counts include the packets between a program and its robot: two for a `put`, one for a belief.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+import math
+from random import Random
+import sys
+import time
+from typing import Any, NamedTuple
+
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.packet_filter import Loopback, announcements, count_announcements, sent
+
+from bench.radio_hosts import client_on, leader_of, swarm_up
+from bench.rows import percentile
+from swarm_consensus.msg import Belief
+
+SETTLE_S = 3
+# A multiple of the periods of DDS's announcements: 1, 2 and 3 s.
+IDLE_S = 6
+WRITES = 100
+BELIEF_HZ = 5
+
+
+class Traffic(NamedTuple):
+    """Per second and for the whole swarm: all traffic, and the announcements of DDS within it."""
+
+    packets: float
+    size: float
+    dds_packets: float
+    dds_size: float
+
+
+class Put(NamedTuple):
+    """Packets and bytes of one write at the leader beyond idle traffic, and its median latency."""
+
+    packets: float
+    size: float
+    p50_ms: float
+
+
+def without_subjects(robots: int, format_max: int, write: bool) -> tuple[Traffic, Put | None]:
+    """Measure an idle swarm, and then its writes if `write` is set."""
+    with _fleet(robots, format_max) as (hosts, leader):
+        idle = _traffic(hosts)
+        if not write:
+            return idle, None
+        with client_on(hosts, 0, leader) as call:
+            call(_put, 10)
+            time.sleep(1)
+            before, began = sent(hosts, 0), time.monotonic()
+            times = call(_put, WRITES)
+            after, seconds = sent(hosts, 0), time.monotonic() - began
+    packets, size = ((after[at] - before[at] - idle[at] * seconds) / WRITES for at in (0, 1))
+    return idle, Put(packets, size, percentile(times, 50) * 1e3)
+
+
+def with_subject(robots: int, format_max: int) -> tuple[Traffic, Traffic]:
+    """Measure a swarm with one committed subject: idle, and while every robot has beliefs."""
+    # With `revise: never` the evidence would be obsolete after the first decision.
+    sign = {'labels': ['stop', 'yield', 'go'], 'level': 'committed', 'revise': 'on_change'}
+    with _fleet(robots, format_max, subjects={'sign': sign}) as (hosts, leader):
+        idle = _traffic(hosts)
+        with client_on(hosts, 0, leader) as call:
+            return idle, call(_believe, robots, hosts.names)
+
+
+@contextmanager
+def _fleet(robots: int, format_max: int, **sections: Any) -> Iterator[tuple[Loopback, str]]:
+    print(f'  {robots} robots, format_max {format_max}', *sections, file=sys.stderr)
+    hosts = Loopback()
+    with swarm_up(hosts, robots=robots, consensus={'format_max': format_max}, **sections):
+        with client_on(hosts, 0, 'robot_1') as call:
+            leader = call(leader_of, robots)
+        count_announcements(hosts, 0)
+        yield hosts, leader
+
+
+def _traffic(hosts: Loopback, spend: Callable[[int], None] = time.sleep) -> Traffic:
+    spend(SETTLE_S)
+    before, began = (*announcements(hosts, 0), *sent(hosts, 0)), time.monotonic()
+    spend(IDLE_S)
+    after, seconds = (*announcements(hosts, 0), *sent(hosts, 0)), time.monotonic() - began
+    rates = [(now - then) / seconds for now, then in zip(after, before, strict=True)]
+    return Traffic(*rates[2:], *rates[:2])
+
+
+async def _put(client: Any, count: int) -> list[float]:
+    times = []
+    for number in range(count):
+        began = time.monotonic()
+        if not (change := await client.put(f'key{number}', b'x' * 100, timeout=20)):
+            raise RuntimeError(f'a write failed: {change}')
+        times.append(time.monotonic() - began)
+        await asyncio.sleep(0.03)
+    return times
+
+
+async def _believe(client: Any, robots: int, namespaces: list[str]) -> Traffic:
+    hosts, random = Loopback(), Random(1)
+    hosts.names = namespaces
+    with NodeProbe('/', 'beliefs') as probe:
+        publishers = [probe.publisher(Belief, f'/robot_{n + 1}/belief') for n in range(robots)]
+        for publisher in publishers:
+            probe.wait_for_subscriber(publisher)
+
+        def publish(seconds: int) -> None:
+            began, rate = time.monotonic(), BELIEF_HZ * robots
+            for number in range(seconds * rate):
+                stop = random.uniform(0.7, 0.9)
+                values = [math.log(stop), *[math.log((1 - stop) / 2)] * 2]
+                belief = Belief(subject='sign', log_likelihood=values)
+                belief.header.stamp = probe.node.get_clock().now().to_msg()
+                publishers[number % robots].publish(belief)
+                time.sleep(max(0.0, began + (number + 1) / rate - time.monotonic()))
+
+        traffic = _traffic(hosts, publish)
+    if (decision := await client.decide('sign', timeout=20)).choice != 'stop':
+        raise RuntimeError(f'the beliefs led to no decision: {decision}')
+    return traffic

@@ -1,0 +1,67 @@
+"""
+Message order as a congested, lossy radio with small MTUs produces it.
+
+The arena assumes reliable links, so lost packets are sent again after a timeout, and radio faults
+show as delay and reordering. The runtime's own retransmission is tested by the storm (storm.py).
+"""
+
+from __future__ import annotations
+
+from bisect import insort
+
+from swarm_consensus.runtime.config import MILLISECOND
+from swarm_consensus.simulation.adversary.styles import Flight, Style
+from swarm_consensus.simulation.adversary.words import CODEC
+from swarm_consensus.simulation.network import MTU, Faults, Network, fragments
+from swarm_consensus.transport.budget import wire_bytes
+
+RADIO = 'radio'
+RESEND_NS = 100 * MILLISECOND
+# The arena's messages are a few hundred bytes, so only MTUs this small fragment them.
+MTUS = (128, 256, MTU)
+
+
+class RadioOrder(Style):
+    """Delivers messages in the order in which they get through a `Network`."""
+
+    def _draw(self) -> None:
+        choice = self.random.choice
+        network = self._network = Network(self.random, Faults(loss=choice([0.02, 0.1, 0.3])))
+        network.mtu = choice(MTUS)
+        network.mtus[str(choice(self.honest))] = choice(MTUS)
+        network.bits_per_second = choice([1, 20]) * 1_000_000
+        network.queue_packets = choice([128, 1_000])
+        self._mtu_min = min(network.mtu, *network.mtus.values())
+        self._now_ns = 0
+        # By flight number: time of its arrival or timeout, and the sizes of its missing packets.
+        self._fates: dict[int, tuple[int, list[int]]] = {}
+
+    def add(self, flight: Flight) -> None:
+        """Transmit a message with the MTU of its sender."""
+        size = wire_bytes(0, 0, len(CODEC.encode(flight.message)), 0)
+        self._transmit(flight, self._network.packets_of(str(flight.sender), size))
+
+    def pick(self) -> Flight | None:
+        """Return the next complete message; resend missing packets with the smallest MTU."""
+        while self._flights[0]:
+            flight = self._flights[0].pop()
+            self._now_ns, missing = self._fates.pop(flight.number)
+            if not missing:
+                return flight
+            parts = (part for size in missing for part in fragments(size, self._mtu_min))
+            self._transmit(flight, tuple(parts))
+        return None
+
+    def _transmit(self, flight: Flight, packets: tuple[int, ...]) -> None:
+        network, now_ns = self._network, self._now_ns
+        sender, receiver = str(flight.sender), str(flight.receiver)
+        left_ns, missing = now_ns, []
+        for size in packets:
+            wait_ns = network.transmit(sender, (size,), now_ns)
+            if wait_ns is not None:
+                left_ns = now_ns + wait_ns
+            if wait_ns is None or not network.passes(sender, receiver, (size,)):
+                missing.append(size)
+        delay_ns = RESEND_NS if missing else network.delays(sender, receiver, left_ns)[0]
+        self._fates[flight.number] = left_ns + delay_ns, missing
+        insort(self._flights[0], flight, key=lambda each: -self._fates[each.number][0])

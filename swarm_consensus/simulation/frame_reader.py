@@ -1,0 +1,38 @@
+"""Decodes the frames that robots send, including batches that travel in pieces, for observers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import sys
+from typing import Any
+
+from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.transport.compression import Expander
+from swarm_consensus.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.transport.pieces import BatchPiece, IncomingLane
+
+_EXPANDER = Expander()
+
+
+class FrameReader:
+    """Reads frames in the order in which they were sent."""
+
+    def __init__(self) -> None:
+        self._lanes: dict[tuple[str, int, str, int], IncomingLane] = {}
+
+    def messages(self, frame: Frame) -> Iterator[tuple[str, Any]]:
+        """
+        Yield (receivers, message); receivers are separated by commas, and '' means all.
+
+        The piece that completes a batch is followed by the messages of that batch.
+        """
+        header, batch, signature = frame
+        direct = direct_receiver(header)
+        for item in MESSAGES.inspect_batch(_EXPANDER.expand(batch)):
+            yield ','.join(item.to) or direct, item.message
+            if type(item.message) is BatchPiece:
+                key = header.sender, header.nonce, direct, header.traffic_class
+                if key not in self._lanes:
+                    self._lanes[key] = IncomingLane(TrafficClass(header.traffic_class), sys.maxsize)
+                for whole in self._lanes[key].receive(item.message):
+                    yield from self.messages(Frame(header, whole[: len(whole) - len(signature)]))

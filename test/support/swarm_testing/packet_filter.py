@@ -1,0 +1,80 @@
+"""Kernel packet counters and packet loss inside the namespaces of `Hosts`; needs nftables."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+import json
+from pathlib import Path
+import subprocess
+
+from swarm_testing.namespaces import Hosts, ip
+
+# RTPS entity id of the writer of participant announcements (SPDP), and its offsets from the start
+# of the UDP header: after INFO_TS, and after INFO_DST and INFO_TS.
+SPDP_WRITER = 0x000100C2
+SPDP_OFFSETS = (52, 68)
+
+
+class Loopback(Hosts):
+    """One host with only a loopback device, which carries multicast."""
+
+    INTERFACE = 'lo'
+
+    def __init__(self) -> None:
+        super().__init__(1)
+
+    def connect(self, host: int, undo: ExitStack) -> None:
+        """Enable multicast."""
+        ip('-n', self.names[host], 'link', 'set', 'lo', 'multicast', 'on')
+
+    def address(self, host: int) -> str:
+        """Return the only address: DDS would send a further copy to a second one."""
+        return '127.0.0.1'
+
+    def give_address(self, host: int, address: str) -> None:
+        """Add the multicast route; the device already has its address."""
+        ip('-n', self.names[host], 'route', 'add', '224.0.0.0/4', 'dev', 'lo')
+
+
+def sent(hosts: Hosts, host: int) -> tuple[int, int]:
+    """Return the packets and bytes that a host has sent, with Ethernet headers."""
+    with hosts.entered(host):
+        fields = Path('/proc/thread-self/net/dev').read_text().split(f' {hosts.INTERFACE}:')[1]
+    size, packets = fields.split()[8:10]
+    return int(packets), int(size)
+
+
+def lose(hosts: Hosts, host: int, percent: int) -> None:
+    """Drop a share of the IP packets that arrive at a host, before fragments are reassembled."""
+    chance = f'numgen random mod 100 < {percent}' if percent < 100 else ''
+    _nft(
+        hosts, host,
+        'add table ip loss; flush table ip loss;'
+        'add chain ip loss c { type filter hook prerouting priority -450; };'
+        f'add rule ip loss c iifname "{hosts.INTERFACE}" {chance} drop',
+    )  # fmt: skip
+
+
+def count_announcements(hosts: Hosts, host: int) -> None:
+    """Start counting the DDS participant announcements that a host sends."""
+    rules = ''.join(
+        f'add rule ip spdp c meta l4proto udp @th,{8 * offset},32 {SPDP_WRITER} counter name seen;'
+        for offset in SPDP_OFFSETS
+    )
+    _nft(
+        hosts, host,
+        'add table ip spdp; add counter ip spdp seen;'
+        'add chain ip spdp c { type filter hook output priority 0; };' + rules,
+    )  # fmt: skip
+
+
+def announcements(hosts: Hosts, host: int) -> tuple[int, int]:
+    """Return their packets and IP bytes since `count_announcements`."""
+    listed = json.loads(_nft(hosts, host, '--json', 'list counter ip spdp seen'))
+    counter = listed['nftables'][-1]['counter']
+    return counter['packets'], counter['bytes']
+
+
+def _nft(hosts: Hosts, host: int, *arguments: str) -> str:
+    command = ['ip', 'netns', 'exec', hosts.names[host], 'nft', *arguments]
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
