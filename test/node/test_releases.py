@@ -1,10 +1,11 @@
-"""Robots of the first release and of this one in one swarm, under load: updated, and back."""
+"""Robots of an earlier release and of this one in one swarm, under load: updated, and back."""
 
 from __future__ import annotations
 
 import asyncio
 import time
 
+import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
@@ -17,12 +18,15 @@ from swarm_consensus.client import SwarmClient
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 
 
-def test_robots_are_updated_one_by_one_and_go_back(processes, repository, tmp_path, figure):
+@pytest.mark.parametrize(('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12)])
+def test_robots_are_updated_one_by_one_and_go_back(
+    processes, repository, tmp_path, figure, release, old_format
+):
     """Nothing is lost, and what is new is used once all are updated, not before."""
-    first = sources_of(FIRST_RELEASE, repository, tmp_path / 'first')
+    old = sources_of(release, repository, tmp_path / 'old')
     swarm = RobotProcesses(processes, 3, {'name_probe': 0.5})
     for robot in swarm.names:
-        swarm.start(robot, environment=first)
+        swarm.start(robot, environment=old)
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
         load = ProposalLoad(probe, swarm.names, 0.05)
@@ -54,9 +58,9 @@ def test_robots_are_updated_one_by_one_and_go_back(processes, repository, tmp_pa
         for robot in ('robot_1', 'robot_2'):
             run_anew(robot, None)
         load.run_for(50)
-        assert formats() == {'1'}
+        assert formats() == {str(old_format)}
         for robot in ('robot_2', 'robot_1'):
-            run_anew(robot, first)
+            run_anew(robot, old)
         for robot in swarm.names:
             run_anew(robot, None)
         load.run_until(lambda: formats() == {str(NEWEST_FORMAT)})
@@ -64,7 +68,7 @@ def test_robots_are_updated_one_by_one_and_go_back(processes, repository, tmp_pa
         probe.wait_until_ready()
         check_logs(probe, load)
         figure(
-            f'7 robots of 3 stopped and started with another release: {len(load.acknowledged)} '
+            f'7 restarts of 3 robots between {release} and this release: {len(load.acknowledged)} '
             f'proposals acknowledged, none lost; longest pause {max(pauses):.2f} s'
         )
 
