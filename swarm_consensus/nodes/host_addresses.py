@@ -13,7 +13,7 @@ import fcntl
 import os
 import socket
 import struct
-from typing import Any, Protocol
+from typing import Protocol
 
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
@@ -89,23 +89,23 @@ class RestartableNode(Protocol):
     def start_anew(self, reason: str) -> None:
         """End, and have the process begin anew."""
 
+    def restart_or_ask(self, reason: str) -> None:
+        """Restart if that loses no state, else ask the operator to."""
+
     def create_timer(self, period: float, callback: Callable[[], None], *, clock: Clock) -> Timer:
         """Create a timer."""
 
     def destroy_timer(self, timer: Timer) -> object:
         """Destroy a timer."""
 
-    def get_logger(self) -> Any:
-        """Return the logger of the node."""
-
 
 class AddressWatch:
     """
-    Has a node begin anew where that lets it hear the others, and says where it would not.
+    Restarts a node that is alone after its host got a new address.
 
-    Nothing happens while the node hears whom it is there for. A node that begins anew still hears
-    the nodes beside it that do not, as long as they have an address in common; where all have
-    changed, the whole robot has to be started again, which is not for one node to do.
+    A node that still hears its peers keeps running: after a restart it hears the older nodes of its
+    host only if they have an address in common. So a robot restarts in two steps: consensus_node
+    when it has lost the other robots, then each node that has lost consensus_node.
 
     :param node: begins anew.
     :param known: the addresses that there were when its participant was made.
@@ -140,23 +140,24 @@ class AddressWatch:
     def look(self) -> None:
         """Look whether there are other addresses now."""
         now = self._look()
+        new = now - self._known
         # A neighbour that begins anew is away for a moment, and no reason to do so too.
-        alone = self._is_alone()
+        alone = bool(new) and self._is_alone()
         self._looks = self._looks + 1 if alone and now == self._seen else int(alone)
         self._seen = now
-        new = now - self._known
-        if not new or self._looks < LOOKS:
+        if self._looks < LOOKS:
             return
-        if now & self._known or not self._known:
+        if self._known <= now:
             self._node.start_anew(
                 f'this host has come to {_listed(new)} and {self._missed}: DDS looks for '
                 'addresses at start alone, so this node begins anew'
             )
         elif now != self._told:
             self._told = now
-            self._node.get_logger().error(
-                f'this host is at {_listed(now)} now and was at {_listed(self._known)}: DDS looks '
-                'for addresses at start alone, so start all ROS nodes of this robot anew'
+            others = '' if now & self._known else ' (your own ROS nodes here need a restart, too)'
+            self._node.restart_or_ask(
+                f'this host is at {_listed(now)} now and was at {_listed(self._known)}{others}, '
+                f'and {self._missed}'
             )
 
 

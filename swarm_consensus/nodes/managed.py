@@ -28,6 +28,7 @@ ERROR = TransitionCallbackReturn.ERROR
 
 # Exit code of a process that a restart would not help: something must be changed first.
 EXIT_CONFIGURATION = 2
+_SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
 
 
 class StartError(Exception):
@@ -52,7 +53,7 @@ class ManagedNode(LifecycleNode):
     so it must stand being called with only a part, or nothing, there. Set `autostart` in the
     constructor. While the node is active, it reports peers whose type or QoS does not match.
 
-    :cvar restartable: its process may begin anew after a stall.
+    :cvar restartable: its process may begin anew after a stall or a change of address.
     """
 
     restartable: ClassVar[bool] = True
@@ -67,6 +68,7 @@ class ManagedNode(LifecycleNode):
         self._lasting = False
         self._is_active = False
         self._topic_mismatches: TopicMismatches | None = None
+        self._address_watch: AddressWatch | None = None
         self.exit_code = 0
         # Whether its process is to begin anew when it has ended.
         self.anew = False
@@ -152,12 +154,16 @@ class ManagedNode(LifecycleNode):
 
     def stalled(self, seconds: float) -> None:
         """Begin anew, or ask for it, after this process has stood still (see `StallWatch`)."""
-        what = f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
-        # It must come back in the state that it is in: somebody may have chosen that.
+        self.restart_or_ask(
+            f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
+        )
+
+    def restart_or_ask(self, reason: str) -> None:
+        """Restart the process if the node comes back in the same state; else log an error."""
         if self.restartable and self.autostart and self._is_active:
-            self.start_anew(f'{what}: this node begins anew')
+            self.start_anew(f'{reason}: this node begins anew')
         else:
-            self.get_logger().error(f'{what}: restart this node if they do not hear each other')
+            self.get_logger().error(f'{reason}: restart this node if they do not hear each other')
 
     def when_finished(self, callback: Callable[[], object]) -> None:
         """Have `callback` called in a shutdown, once only entities are left to destroy."""
@@ -213,9 +219,28 @@ class ManagedNode(LifecycleNode):
         self._is_active = active
         if active and self._topic_mismatches is None:
             self._topic_mismatches = TopicMismatches(self, self._topic_endpoints)
+            self._address_watch = self.watch_addresses(
+                self._is_left_behind, 'no consensus_node is heard'
+            )
         elif not active and self._topic_mismatches is not None:
             self._topic_mismatches.destroy()
             self._topic_mismatches = None
+            if self._address_watch is not None:
+                self._address_watch.close()
+                self._address_watch = None
+
+    def _is_left_behind(self) -> bool:
+        """Return whether an address is gone, and no consensus_node is left in this namespace."""
+        if self._addresses <= host_addresses():
+            return False
+        prefix = self.get_namespace().rstrip('/') + '/'
+        # By type, because nodes and topics can be renamed.
+        return not any(
+            f'{publisher.node_namespace}/'.startswith(prefix)
+            for topic, types in self.get_topic_names_and_types()
+            if _SWARM_STATUS in types
+            for publisher in self.get_publishers_info_by_topic(topic)
+        )
 
     def _topic_endpoints(self) -> list[Any]:
         # A subclass may override `subscriptions` to hide some from its executor.

@@ -13,6 +13,7 @@ from swarm_testing import fusion_checks
 from swarm_testing.environment import network_variables
 from swarm_testing.fleet import on_hosts, start_each
 from swarm_testing.namespaces import Namespaces
+from swarm_testing.new_address import SWARM, check_new_address
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.probe_process import ProbeProcess
@@ -86,14 +87,14 @@ def test_a_robot_that_starts_before_its_radio_joins_when_that_comes(hosts, proce
         probe.close()
 
 
-def test_a_robot_whose_address_changes_says_what_to_do(hosts, processes):
-    robots = started(hosts, processes)
-    robots['robot_3'].wait_for_output('in contact with a quorum')
-    hosts.take_address(LATE)
-    hosts.give_address(LATE, ELSEWHERE)
-    told = robots['robot_3'].wait_for_output('start all ROS nodes of this robot anew')
-    assert f'this host is at {ELSEWHERE} now and was at {hosts.address(LATE)}' in told
-    assert robots['robot_1'].alive and 'begins anew' not in robots['robot_3'].output
+@pytest.mark.parametrize('fixed_address', [False, True])
+def test_a_robot_with_a_new_address_comes_back_and_stays_stopped(
+    processes, tmp_path, fixed_address
+):
+    def launcher(file, robot):
+        return [*SWARM, 'up', str(file), '--robots', robot, '--no-respawn']
+
+    check_new_address(processes, tmp_path, launcher, fixed_address)
 
 
 @pytest.mark.parametrize('heard', [False, True])
@@ -214,19 +215,21 @@ def node(ros_environment, monkeypatch) -> Iterator[Told]:
     [
         ([], [['a'], ['a']], True, True),
         (['w'], [['w', 'a'], ['w', 'a']], True, True),
+        (['a'], [['b'], ['b']], True, True),
         # One that goes may come back, and one that has just come may yet be another.
         (['w', 'a'], [['w'], ['w']], True, False),
         ([], [['a'], ['b'], ['a']], True, False),
         ([], [[], []], True, False),
         # Where others are heard all is well.
         ([], [['a'], ['a'], ['a']], False, False),
-        (['a'], [['b'], ['b']], True, False),
+        (['a'], [['b'], ['b']], False, False),
         # Who was to be heard may itself be on its way back.
         ([], [['a'], ['a'], ['a']], [True, False, True], False),
         ([], [['a'], ['a'], ['a']], [False, True, True], True),
     ],
 )
 def test_who_begins_anew(node, known, looks, alone, anew):
+    node.start()
     given = iter([frozenset(each) for each in looks])
     alone = iter([alone] * len(looks) if isinstance(alone, bool) else alone)
     watch = AddressWatch(
@@ -236,3 +239,13 @@ def test_who_begins_anew(node, known, looks, alone, anew):
         watch.look()
     watch.close()
     assert bool(node.reasons) is anew
+
+
+def test_a_node_under_a_lifecycle_manager_is_not_restarted_for_a_changed_address(node):
+    node.autostart = False
+    node.start()
+    watch = AddressWatch(node, frozenset('a'), lambda: True, 'alone', lambda: frozenset('b'))
+    for _ in range(LOOKS):
+        watch.look()
+    watch.close()
+    assert not node.reasons
