@@ -48,7 +48,11 @@ class Operation(Generic[InputT]):
 
 
 class Model(Protocol[StateT, InputT_contra]):
-    """What an object does when operations come one at a time."""
+    """
+    What an object does when operations come one at a time.
+
+    An answered operation that leaves one state unchanged must be a read: it changes no state.
+    """
 
     def initial(self) -> StateT:
         """Return the state before the first operation."""
@@ -151,6 +155,10 @@ class _Search(Generic[StateT, InputT]):
             # An operation of unknown outcome that changes nothing is as good as left out.
             if after == state and not operation.known:
                 continue
+            if after == state:
+                # A read that fits here can be moved here in any valid order. Trying the other
+                # candidates would only go through all subsets of the concurrent reads.
+                candidates.clear()
             now = placed | 1 << index
             if (now, after) in self._seen:
                 continue
