@@ -72,6 +72,7 @@ def describe(
     namespace: str = '',
     sees: Mapping[str, str] = MappingProxyType({}),
     admission: str = '',
+    problems: Mapping[str, str] = MappingProxyType({}),
 ) -> list[str]:
     """
     Return a line for each member, as the robot that was asked sees it, and what to type where
@@ -80,6 +81,7 @@ def describe(
     :param namespace: of that robot, where it is not its name.
     :param sees: what robots say of their evidence (`RobotRow.sees`), by robot.
     :param admission: what that robot itself says of it (`RobotRow.admission`).
+    :param problems: why robots make no progress (`RobotRow.problem`), by robot.
     """
     alive = set(status.alive)
     peers = {peer.robot: peer for peer in status.peers}
@@ -107,6 +109,7 @@ def describe(
             words.append('not in swarm.yaml')
         elif peer is not None:
             words.append(_state(peer, robot in alive))
+        words.append(f'WARNING: {plain(problems[robot])}' if problems.get(robot) else '')
         words.append(f'log {peer.match_index}' if peer is not None and peer.match_index else '')
         words.append(f'sees: {plain(sees[robot])}' if sees.get(robot) else '')
         lines.append(f'  {robot:<16} {", ".join(word for word in words if word)}')
@@ -188,9 +191,10 @@ def run(arguments: argparse.Namespace) -> int:
             )
         with Listener(status.swarm) as listener:
             rows = await asyncio.to_thread(_rows, listener, status.alive)
+            problems = {row.robot: row.problem for row in listener.look().robots}
         sees = {robot: sight(row).plain for robot, row in rows.items()}
         admission = rows[status.robot].admission if status.robot in rows else ''
-        lines = describe(status, arguments.namespace or '', sees, admission)
+        lines = describe(status, arguments.namespace or '', sees, admission, problems)
         print('\n'.join(map(escaped, lines)))
         return 0
 

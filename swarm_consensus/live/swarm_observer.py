@@ -26,9 +26,14 @@ from rclpy.task import Future
 
 from swarm_consensus.client import MissionList, ObjectList, SwarmClient, TaskList
 from swarm_consensus.live.graph import topics_of
-from swarm_consensus.msg import Belief, Decision, StopState, SwarmStatus, WorkerState
+from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.nodes.consensus_diagnostics import Sighted, sighted
-from swarm_consensus.nodes.convert import decision_from_message, stamp_to_ns, status_from_message
+from swarm_consensus.nodes.convert import (
+    decision_from_message,
+    radio_from_message,
+    stamp_to_ns,
+    status_from_message,
+)
 from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
@@ -47,6 +52,7 @@ SIGHTS_MAX = 10_000
 WORKER_AGE_MAX_S = 5.0
 
 _TYPES = {
+    'swarm_consensus/msg/RadioStatus': RadioStatus,
     'swarm_consensus/msg/SwarmStatus': SwarmStatus,
     'swarm_consensus/msg/Decision': Decision,
     'swarm_consensus/msg/Belief': Belief,
@@ -63,6 +69,7 @@ _NEWEST = QoSProfile(depth=10, reliability=ReliabilityPolicy.BEST_EFFORT)
 # All nodes of all robots share the topic.
 _MANY = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
 _QOS = {
+    RadioStatus: _LATCHED,
     SwarmStatus: _LATCHED,
     Decision: _LATCHED,
     Belief: _NEWEST,
@@ -77,6 +84,7 @@ class _Station:
     A consensus_node in the graph; whose it is, its first status says.
 
     :param heard_s: when it last told its status, of a steady clock.
+    :param early_radio: a radio status that waits for the first status of its boot.
     :param odom_m: where its robot's odometry has it, in `odom_frame`; None: not heard of yet.
     :param worker_m: where it says that it is, for tasks; `worker_s` is when, of a steady clock.
     :param stops: that hold there.
@@ -89,6 +97,7 @@ class _Station:
     swarm: str = ''
     heard_s: float = -math.inf
     early: list[Decision] = field(default_factory=list)
+    early_radio: RadioStatus | None = None
     odom_m: Place | None = None
     odom_frame: str = ''
     worker_m: Place | None = None
@@ -249,6 +258,7 @@ class SwarmObserver:
     def _subscribe(self, station: _Station, topic: str, kind: Any) -> None:
         receive: Callable[[Any], None] = {
             SwarmStatus: lambda message: self._on_status(station, message),
+            RadioStatus: lambda message: self._on_radio(station, message),
             Decision: lambda message: self._on_decision(station, message),
             Belief: lambda message: self._on_belief(station, message),
             WorkerState: lambda message: self._on_worker(station, message),
@@ -283,10 +293,23 @@ class SwarmObserver:
                     sight_problems=seen.problems,
                     admission=seen.admission,
                 )
-            self._picture.tell_status(status, time.monotonic_ns())
+            self._picture.tell_status(status, time.monotonic_ns(), stamp_to_ns(message.stamp))
+            if station.early_radio is not None:
+                self._tell_radio(station, station.early_radio)
             early, station.early = station.early, []
             for decision in early:
                 self._tell_decision(station, decision)
+
+    def _on_radio(self, station: _Station, message: RadioStatus) -> None:
+        with self._lock:
+            self._tell_radio(station, message)
+
+    def _tell_radio(self, station: _Station, message: RadioStatus) -> None:
+        stamp_ns = stamp_to_ns(message.stamp)
+        taken = message.swarm == self._swarm and self._picture.tell_radio(
+            message.robot, message.incarnation, radio_from_message(message), stamp_ns
+        )
+        station.early_radio = None if taken else message
 
     def _on_diagnostics(self, message: DiagnosticArray) -> None:
         for each in message.status:

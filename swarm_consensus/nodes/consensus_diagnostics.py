@@ -6,7 +6,7 @@ from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
 from swarm_consensus.protocols.gossip.swim.messages import State
 from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.events import RobotStatus
+from swarm_consensus.runtime.events import PeerLink, RadioStatus, RobotStatus
 
 # Keys: whether the beliefs of the robot count, or why not; and the same in full, a line each.
 SEES = 'sees'
@@ -27,6 +27,44 @@ def _traffic(status: RobotStatus) -> dict[str, str]:
         )
         for count in status.traffic
     }
+
+
+def _link(link: PeerLink) -> str:
+    figures = {
+        'loss out': None if link.loss_out is None else f'{100 * link.loss_out:.0f} %',
+        'loss in': None if link.loss_in is None else f'{100 * link.loss_in:.0f} %',
+        'round trip': None if link.round_trip_ns is None else f'{link.round_trip_ns / 1e6:.1f} ms',
+        'lag': None if link.lag is None else str(link.lag),
+    }
+    text = ', '.join(f'{name} {figure or "unknown"}' for name, figure in figures.items())
+    return f'{text}; {link.problem}' if link.problem else text
+
+
+def _radio(radio: RadioStatus) -> dict[str, object]:
+    return {
+        'radio packets sent': radio.sent_packets,
+        'radio bytes sent': radio.sent_bytes,
+        'radio budget (bytes/s)': radio.bytes_per_second,
+        'direct frames': radio.direct,
+        'legacy robots': ' '.join(radio.legacy),
+        **{f'link {link.robot}': _link(link) for link in radio.links},
+    }
+
+
+def _radio_problem(radio: RadioStatus) -> str:
+    """Return this robot's own problem, else that of a peer; '' if none is known."""
+    problems = [radio.problem] if radio.problem else []
+    problems += [f'{link.robot}: {link.problem}' for link in radio.links if link.problem]
+    if len(problems) > 1:
+        return f'{problems[0]} (and {len(problems) - 1} more)'
+    return problems[0] if problems else ''
+
+
+def _short_budget(status: RobotStatus) -> str:
+    """Return the parameters that may be holding traffic back."""
+    if status.radio is None or not status.radio.bytes_per_second:
+        return 'bytes_per_second'
+    return f'{"bytes_per_second or " if status.bytes_per_second else ""}radio_bytes_per_second'
 
 
 def _in_state(status: RobotStatus, state: State) -> str:
@@ -69,9 +107,12 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
     ]
     if level == DiagnosticStatus.OK and pressed:
         level = DiagnosticStatus.WARN
-        text = f'bytes_per_second is too little: {", ".join(pressed)} thinned out; {text}'
+        text = f'{_short_budget(status)} is too little: {", ".join(pressed)} thinned out; {text}'
     if status.admission:
         level, text = DiagnosticStatus.WARN, status.admission
+    if status.radio is not None and (problem := _radio_problem(status.radio)):
+        text = f'{problem}; {text}' if level == DiagnosticStatus.OK else f'{text}; {problem}'
+        level = DiagnosticStatus.WARN
     if level == DiagnosticStatus.OK and status.task_problems:
         level = DiagnosticStatus.WARN
         text = f'{status.task_problems[0]}; {text}'
@@ -121,6 +162,7 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
         'frames out of reach': frames.out_of_reach,
         'byte budget (bytes/s)': status.bytes_per_second,
         **_traffic(status),
+        **({} if status.radio is None else _radio(status.radio)),
         **{
             f'evidence dropped: {reason.lower()}': count
             for reason, count in sorted(status.evidence_dropped.items())

@@ -7,10 +7,17 @@ from dataclasses import dataclass, field, replace
 import re
 
 from swarm_consensus.decision.types import Decision
-from swarm_consensus.runtime.events import RobotStatus
+from swarm_consensus.runtime.events import RadioStatus, RobotStatus
 from swarm_consensus.runtime.sight import is_blind, listed
 from swarm_consensus.views.decision_log import DecisionLog
-from swarm_consensus.views.links import links, parts
+from swarm_consensus.views.links import (
+    heard_peers,
+    link_rows,
+    links,
+    parts,
+    progress_problems,
+    quiet_peers,
+)
 from swarm_consensus.views.subjects import Subjects
 from swarm_consensus.views.traffic import Rates
 from swarm_consensus.views.values import ObjectLine, RobotRow, Snapshot, Work
@@ -18,6 +25,7 @@ from swarm_consensus.views.values import ObjectLine, RobotRow, Snapshot, Work
 SECOND = 1_000_000_000
 BLIND_SHOWN = 5
 FILES_SHOWN = 5
+PROBLEMS_SHOWN = 5
 
 
 @dataclass(slots=True)
@@ -60,15 +68,32 @@ class Picture:
 
     # -- what is told ------------------------------------------------------------------------------
 
-    def tell_status(self, status: RobotStatus, now_ns: int) -> None:
-        """Take in a status; of an earlier boot than is known it changes nothing."""
+    def tell_status(self, status: RobotStatus, now_ns: int, stamp_ns: int | None = None) -> None:
+        """
+        Take in a status; of an earlier boot than is known it changes nothing.
+
+        :param stamp_ns: when it was made, on the robot's clock; None: now. Rates use this time,
+            because a latched status is already old when it arrives.
+        """
+        stamp_ns = now_ns if stamp_ns is None else stamp_ns
         robot = self._robots.get(status.robot)
-        if robot is None:
+        if robot is None or status.incarnation > robot.status.incarnation:
             robot = self._robots[status.robot] = _Robot(status, now_ns)
         elif status.incarnation < robot.status.incarnation:
             return
-        robot.status, robot.told_ns = status, now_ns
-        robot.rates.tell(status.incarnation, status.traffic, now_ns)
+        robot.status, robot.told_ns = replace(status, radio=robot.status.radio), now_ns
+        robot.rates.tell(status, stamp_ns)
+        if status.radio is not None:
+            self.tell_radio(status.robot, status.incarnation, status.radio, stamp_ns)
+
+    def tell_radio(self, name: str, incarnation: int, radio: RadioStatus, stamp_ns: int) -> bool:
+        """Take in a radio status; return False if the newest status is not of the same boot."""
+        robot = self._robots.get(name)
+        if robot is None or robot.status.incarnation != incarnation:
+            return False
+        robot.status = replace(robot.status, radio=radio)
+        robot.rates.tell_radio(radio, stamp_ns)
+        return True
 
     def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
@@ -121,21 +146,21 @@ class Picture:
             for belief in subject.beliefs:
                 if belief.apart:
                     apart.setdefault(belief.robot, []).append(subject.subject)
+        problems = progress_problems(heard)
         rows = tuple(
-            replace(self._row(name, heard, now_ns), apart=tuple(apart.get(name, ())))
+            replace(
+                self._row(name, heard, now_ns),
+                apart=tuple(apart.get(name, ())),
+                problem=problems.get(name, ''),
+            )
             for name in sorted({*self._robots, *peers})
         )
         # Who has said farewell is neither cut off nor down.
         there = [row.robot for row in rows if row.heard or row.state != 'left']
-        hears = {
-            name: {
-                peer.robot
-                for peer in status.peers
-                if 0 <= peer.silence_ns <= self._deaf_ns
-            }
-            for name, status in heard.items()
-        }
-        together, out_of_reach = parts(there, hears)
+        hears = {name: heard_peers(status, self._deaf_ns) for name, status in heard.items()}
+        quiet = {name: quiet_peers(status) for name, status in heard.items()}
+        together, out_of_reach = parts(there, hears, quiet)
+        legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
         newest = max(
             (heard or self._statuses()).values(),
             key=lambda status: (status.term, bool(status.leader), status.has_quorum),
@@ -148,15 +173,17 @@ class Picture:
             has_quorum=any(status.has_quorum for status in heard.values()),
             quorum_size=0 if newest is None else newest.quorum_size,
             robots=rows,
-            links=links(there, hears),
+            links=links(there, hears, quiet),
             parts=together,
             out_of_reach=out_of_reach,
             subjects=subjects,
             decisions=self._log.look(),
             work=self._work,
-            alarms=tuple(self._alarms(heard)),
+            alarms=(*self._alarms(heard), *_progress_alarms(problems)),
             other_swarms=tuple(other_swarms),
             objects=self._objects,
+            link_rows=link_rows(heard, hears),
+            legacy=tuple(sorted(legacy)),
         )
 
     def _statuses(self) -> dict[str, RobotStatus]:
@@ -216,6 +243,7 @@ class Picture:
             sees=status.sees,
             blind=is_blind(status.sees),
             admission=status.admission,
+            sends=robot.rates.sends(status),
         )
 
     def _alarms(self, heard: Mapping[str, RobotStatus]) -> list[str]:
@@ -248,6 +276,12 @@ class Picture:
             found.append(f'{self._odd_beliefs} beliefs were none')
         files = [f'{name}: {each.admission}' for name, each in heard.items() if each.admission]
         return sorted(files)[:FILES_SHOWN] + found + _blind(heard)
+
+
+def _progress_alarms(problems: Mapping[str, str]) -> list[str]:
+    lines = [f'{robot}: {problem}' for robot, problem in sorted(problems.items())]
+    more = len(lines) - PROBLEMS_SHOWN
+    return lines[:PROBLEMS_SHOWN] + ([f'and {more} more without progress'] if more > 0 else [])
 
 
 def _blind(heard: Mapping[str, RobotStatus]) -> list[str]:

@@ -10,9 +10,10 @@ from rich.console import Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from swarm_consensus.runtime.sight import COMES
+from swarm_consensus.runtime.sight import COMES, listed
 from swarm_consensus.views.values import (
     Hearing,
+    LinkRow,
     ObjectLine,
     RobotRow,
     Snapshot,
@@ -24,6 +25,7 @@ from swarm_consensus.views.values import (
 DECISIONS_SHOWN = 10
 SUBJECTS_SHOWN = 12
 WORK_SHOWN = 10
+LINKS_SHOWN = 6
 _STYLES = {
     'alive': 'green',
     'suspect': 'yellow',
@@ -48,7 +50,7 @@ def _text(text: str, style: str = '') -> Text:
 
 
 # Columns with sentences in them, which go on in the next line where there is no room.
-_LONG = ('sees', 'sends', 'status', 'reason')
+_LONG = ('sees', 'sends', 'status', 'reason', 'problem')
 
 
 def _table(title: str, *columns: str) -> Table:
@@ -114,10 +116,12 @@ def robots(rows: Iterable[RobotRow]) -> Table:
         state = row.state if row.heard or row.age_s < 0 else f'{row.state}, {row.age_s:.0f} s ago'
         if row.health:
             state += ', slow'
+        if row.problem:
+            state += ', no progress'
         known = row.age_s >= 0
         table.add_row(
             _text(row.robot, 'bold' if row.role == 'leader' and row.heard else ''),
-            Text(state, _STYLES[row.state]),
+            Text(state, 'red' if row.problem else _STYLES[row.state]),
             sight(row),
             row.part,
             row.role.replace('_', '-'),
@@ -142,18 +146,39 @@ def sight(row: RobotRow) -> Text:
 
 
 def budget(row: RobotRow) -> str:
-    """Return what a robot sends, by class, and of what budget."""
-    known = [use for use in row.classes if use.bytes_per_second >= 0]
-    if not known:
+    """Return what a robot sends, with each budget beside the figure that it limits."""
+    sends = row.sends
+    if sends is None:
         return ''
-    total = sum(use.bytes_per_second for use in known)
-    of = f' of {_amount(row.bytes_per_second)}' if row.bytes_per_second else ''
+    text = f'{"~" if sends.estimated else ""}{_amount(sends.bytes_per_second)}'
+    if sends.budget:
+        text += f' of {_amount(sends.budget)}'
+    if row.bytes_per_second:
+        one_copy = _amount(sends.one_copy_bytes_per_second)
+        text += f', one copy ~{one_copy} of {_amount(row.bytes_per_second)}'
+    # The line is cut at the edge of the terminal, so classes that wait come first.
     classes = ', '.join(
         f'{use.name} {_amount(use.bytes_per_second)}{"!" if use.pressure > 0 else ""}'
-        for use in known
+        for use in sorted(row.classes, key=lambda use: -use.pressure)
         if use.bytes_per_second >= 0.5 or use.pressure > 0
     )
-    return f'{_amount(total)}{of}{f" ({classes})" if classes else ""}'
+    return f'{text} (payload: {classes})' if classes else text
+
+
+def link_table(rows: Sequence[LinkRow]) -> Table:
+    """Return the table of the worst links."""
+    title = f'links: the worst {LINKS_SHOWN} of {len(rows)}' if len(rows) > LINKS_SHOWN else 'links'
+    table = _table(title, 'link', 'loss out', 'loss in', 'round trip', 'lag', 'problem')
+    for row in rows[:LINKS_SHOWN]:
+        table.add_row(
+            _text(f'{row.robot}->{row.peer}'),
+            '-' if row.loss_out is None else f'{100 * row.loss_out:.0f} %',
+            '-' if row.loss_in is None else f'{100 * row.loss_in:.0f} %',
+            '-' if row.round_trip_s is None else f'{1e3 * row.round_trip_s:.1f} ms',
+            '-' if row.lag is None else str(row.lag),
+            _text(row.problem, 'red'),
+        )
+    return table
 
 
 def _bar(share: float) -> str:
@@ -279,6 +304,9 @@ def render(snapshot: Snapshot) -> RenderableType:
     shown: list[RenderableType] = [Text(headline(snapshot), 'bold green' if good else 'bold red')]
     shown += [_text(alarm, 'bold red') for alarm in snapshot.alarms]
     shown += [Text(line, 'yellow') for line in network(snapshot)]
+    if snapshot.legacy:
+        cause = f'older release or format_max: {listed(snapshot.legacy)}'
+        shown.append(_text(f'every frame goes to all robots ({cause})', 'dim'))
     if snapshot.other_swarms:
         names = ', '.join(snapshot.other_swarms)
         shown.append(_text(f'also on this domain: {names} (--swarm)', 'dim'))
@@ -286,6 +314,8 @@ def render(snapshot: Snapshot) -> RenderableType:
         shown.append(decisions(snapshot))
     if snapshot.robots:
         shown.append(robots(snapshot.robots))
+    if snapshot.link_rows:
+        shown.append(link_table(snapshot.link_rows))
     if snapshot.subjects:
         shown.append(subjects(snapshot.subjects))
     if snapshot.objects:

@@ -2,51 +2,77 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
+from swarm_consensus.runtime.events import RadioStatus, RobotStatus
+from swarm_consensus.transport.budget import wire_bytes
 from swarm_consensus.transport.outbox import ClassTraffic
-from swarm_consensus.views.values import ClassUse
+from swarm_consensus.views.values import ClassUse, SendRate
 
 SECOND = 1_000_000_000
 # Statuses that come at once with a change lie too near each other for a rate.
 SPAN_MIN_NS = SECOND
 
 
-class Rates:
-    """Of one robot; told each of its statuses."""
+class _Meter:
+    """Turns named counters into rates per second."""
 
     def __init__(self) -> None:
-        self._incarnation = -1
-        self._since_ns = 0
-        self._bytes: dict[int, int] = {}
-        self._rates: dict[int, float] = {}
+        self.rates: dict[str, float] = {}
+        self._since_ns: int | None = None
+        self._counts: Mapping[str, int] = {}
 
-    def tell(self, incarnation: int, traffic: Sequence[ClassTraffic], now_ns: int) -> None:
-        """
-        Take in the counters of a status.
-
-        :param incarnation: of its boot, at which the counters begin anew.
-        """
-        counted = {int(each.traffic_class): each.bytes for each in traffic}
-        if incarnation != self._incarnation:
-            self._incarnation = incarnation
-            self._rates = {}
-        elif now_ns - self._since_ns < SPAN_MIN_NS:
-            return
-        else:
-            seconds = (now_ns - self._since_ns) / SECOND
-            self._rates = {
-                kind: max(0, count - self._bytes.get(kind, 0)) / seconds
-                for kind, count in counted.items()
+    def update(self, counts: Mapping[str, int], stamp_ns: int) -> None:
+        # If the robot's clock was set back, a new interval starts.
+        if self._since_ns is not None and stamp_ns >= self._since_ns:
+            if stamp_ns - self._since_ns < SPAN_MIN_NS:
+                return
+            seconds = (stamp_ns - self._since_ns) / SECOND
+            self.rates = {
+                name: max(0, count - self._counts.get(name, 0)) / seconds
+                for name, count in counts.items()
             }
-        self._since_ns, self._bytes = now_ns, counted
+        self._since_ns, self._counts = stamp_ns, counts
+
+
+class Rates:
+    """The send rates of one robot during one boot."""
+
+    def __init__(self) -> None:
+        # The two statuses arrive separately, so each has its own time base.
+        self._frames = _Meter()
+        self._radio = _Meter()
+
+    def tell(self, status: RobotStatus, stamp_ns: int) -> None:
+        """Take in the counters of a status."""
+        header_bytes = wire_bytes(len(status.robot), 0, 0, 0)
+        counts = {each.traffic_class.name: each.bytes for each in status.traffic}
+        counts['one copy'] = sum(each.bytes + each.frames * header_bytes for each in status.traffic)
+        self._frames.update(counts, stamp_ns)
+
+    def tell_radio(self, radio: RadioStatus, stamp_ns: int) -> None:
+        """Take in the counters of a radio status."""
+        self._radio.update({'sent': radio.sent_bytes}, stamp_ns)
+
+    def sends(self, status: RobotStatus) -> SendRate | None:
+        """Return the total rates, given the newest status; None: not known yet."""
+        one_copy = self._frames.rates.get('one copy')
+        if one_copy is None:
+            return None
+        if status.radio is None:
+            # Older releases send every frame to all, and Fast DDS sends one copy per receiver.
+            copies = max(1, sum(peer.alive for peer in status.peers))
+            return SendRate(one_copy * copies, True, 0, one_copy)
+        if not self._radio.rates:
+            return None
+        return SendRate(self._radio.rates['sent'], False, status.radio.bytes_per_second, one_copy)
 
     def uses(self, traffic: Sequence[ClassTraffic]) -> tuple[ClassUse, ...]:
         """Return what the robot sends, class by class, given its newest counters."""
         return tuple(
             ClassUse(
                 each.traffic_class.name.lower(),
-                self._rates.get(int(each.traffic_class), -1.0),
+                self._frames.rates.get(each.traffic_class.name, -1.0),
                 each.waiting_bytes,
                 each.pressure,
                 each.dropped,

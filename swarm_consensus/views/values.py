@@ -51,6 +51,44 @@ class ClassUse:
 
 
 @value
+class SendRate:
+    """
+    The traffic of a robot over the last seconds, with all headers from IP upwards.
+
+    :param bytes_per_second: counting every copy of a frame.
+    :param estimated: the robot does not report that figure; it is derived from its frame counts.
+    :param budget: `radio_bytes_per_second`, which limits that figure; 0: none.
+    :param one_copy_bytes_per_second: an estimate, without signatures, that counts each frame once.
+        `RobotRow.bytes_per_second` limits this figure.
+    """
+
+    bytes_per_second: float
+    estimated: bool
+    budget: int
+    one_copy_bytes_per_second: float
+
+
+@value
+class LinkRow:
+    """
+    A link as `robot` measures it. None: not measured.
+
+    :param loss_in: share of the peer's datagrams that did not reach the robot, 0..1.
+    :param loss_out: the same in the other direction.
+    :param lag: log entries that the robot has applied and the peer has not.
+    :param problem: '' if no problem is known.
+    """
+
+    robot: str
+    peer: str
+    loss_in: float | None
+    loss_out: float | None
+    round_trip_s: float | None
+    lag: int | None
+    problem: str
+
+
+@value
 class RobotRow:
     """
     A robot. What it says of itself is its newest status, also where that is old.
@@ -68,6 +106,8 @@ class RobotRow:
     :param blind: that is something to mend.
     :param apart: subjects on which it believes something else than most robots do.
     :param admission: what is to be done as swarm.yaml and the log, or the files of robots, differ.
+    :param sends: None: not known yet.
+    :param problem: why it makes no progress, as reported by itself or by a peer.
     """
 
     robot: str
@@ -90,6 +130,8 @@ class RobotRow:
     blind: bool = False
     apart: tuple[str, ...] = ()
     admission: str = ''
+    sends: SendRate | None = None
+    problem: str = ''
 
 
 @value
@@ -249,6 +291,8 @@ class Snapshot:
     :param objects: the map of objects, as the robot that was asked has it.
     :param places: of the robots that tell it, in m.
     :param stops: names of the stops that hold at robots which are heard.
+    :param link_rows: the links that robots measure, worst first.
+    :param legacy: robots that keep the swarm from using direct frames.
     """
 
     swarm: str
@@ -268,6 +312,8 @@ class Snapshot:
     objects: tuple[ObjectLine, ...] = ()
     places: Mapping[str, tuple[float, float, float]] = field(default_factory=dict)
     stops: tuple[str, ...] = ()
+    link_rows: tuple[LinkRow, ...] = ()
+    legacy: tuple[str, ...] = ()
 
     @property
     def to_ask(self) -> str:

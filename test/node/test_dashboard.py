@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from dataclasses import replace
 import os
 from pathlib import Path
 import stat
@@ -14,14 +15,22 @@ import time
 from typing import Any
 
 import aiohttp
+from builtin_interfaces.msg import Time
 import pytest
+from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
 from swarm_testing.fleet import on_hosts, start_each
 from swarm_testing.namespaces import Namespaces
+from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus import msg
+from swarm_consensus.nodes.convert import radio_to_message, status_to_message
+from swarm_consensus.runtime.events import PeerLink, RadioStatus
 
 EVIL = '<img src=x onerror=alert(1)>'
 
@@ -216,6 +225,37 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         page.wait_for_selector('#connection.lost')
 
 
+def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes):
+    """The radio status is published once, before the first status."""
+    find_browser()
+    robots = Swarm(3)
+    robots.elect()
+    robots.run(2.0)
+    status = status_to_message(robots.status('r1').status, Time())
+    stuck = PeerLink('r3', None, None, None, None, EVIL)
+    others = [replace(stuck, robot=f'x{number}') for number in range(8)]
+    radio = RadioStatus(links=(PeerLink('r2', 0.0, 0.25, 4_000_000, 0), stuck, *others))
+    latched = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
+    served = Served(processes, None)
+    with NodeProbe('/r1', 'consensus_node') as node, browser_page() as page:
+        statuses = node.publisher(msg.SwarmStatus, 'swarm_status', latched)
+        radios = node.publisher(msg.RadioStatus, 'radio_status', latched)
+        node.wait_for_subscriber(radios)
+        radios.publish(radio_to_message(radio, status))
+        page.goto(served.url)
+
+        def rows(count: int) -> list[str]:
+            statuses.publish(status)
+            found = page.locator('#links tr').all_inner_texts()
+            return found if len(found) == count else []
+
+        assert node.wait_for(lambda: rows(8))[0].split('\t') == ['r1', 'r3', *'----', EVIL]
+        assert 'no progress' in page.text_content('#robots tr[data-robot=r3]')
+        page.dispatch_event('#more_links', 'click')
+        best = node.wait_for(lambda: rows(10))[-1]
+        assert best.split('\t') == ['r1', 'r2', '25 %', '0 %', '4.0 ms', '0', '']
+
+
 def test_what_robots_send_and_believe_is_drawn_over_time(processes):
     find_browser()
     pytest.importorskip('plotly', reason='plotly is not installed')
@@ -241,7 +281,7 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
         probe.wait_until_ready()
         page.goto(served.url)
         page.wait_for_selector('#robots tr[data-state=alive] >> nth=2')
-        budgets = {f'{robot}: budget' for robot in swarm.names}
+        budgets = {f'{robot}: one-copy budget' for robot in swarm.names}
 
         # A line has a gap where its robot is not heard; what is compared is of one look.
         def sent() -> dict[str, list[float]]:
@@ -254,7 +294,8 @@ def test_what_robots_send_and_believe_is_drawn_over_time(processes):
 
         lines = probe.wait_for(sent)
         assert {lines[budget][-1] for budget in budgets} == {20_000}
-        assert max(lines[robot][-1] for robot in swarm.names) < 20_000
+        assert max(lines[f'{robot}: one copy (estimate)'][-1] for robot in swarm.names) < 20_000
+        page.wait_for_selector('#links td:has-text(" ms")')
         # Nobody believes anything yet, and a plot without lines shows no made-up dates.
         assert page.locator('#plot_bytes .xtick').count() > 0
         assert page.locator('#plot_beliefs .xtick').all_text_contents() == []

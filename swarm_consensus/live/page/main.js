@@ -11,6 +11,7 @@ import { watchQuestions } from './questions.js';
 const RETRY_MS = 1000;
 // What stands below the decisions has to be seen without scrolling.
 const DECISIONS_SHOWN = 8;
+const LINKS_SHOWN = 8;
 const $ = (id) => document.getElementById(id);
 
 function rows(body, lines) {
@@ -83,7 +84,8 @@ function showRobots(picture) {
       data: { robot: row.robot, state: row.heard ? row.state : 'unheard' },
       cells: [
         row.robot,
-        [`${row.state}${age}${row.health ? ', slow' : ''}`, row.state],
+        [`${row.state}${age}${row.health ? ', slow' : ''}${row.problem ? ', no progress' : ''}`,
+          row.problem ? 'dead' : row.state],
         sight(row),
         row.part,
         row.role.replace('_', '-'),
@@ -95,18 +97,43 @@ function showRobots(picture) {
   }));
 }
 
+let allLinks = false;
+
+function showLinks({ link_rows: links }) {
+  $('link_figures').hidden = !links.length;
+  $('more_links').hidden = links.length <= LINKS_SHOWN;
+  $('more_links').textContent = allLinks ? 'show the worst only' : `show all ${links.length}`;
+  rows($('links'), (allLinks ? links : links.slice(0, LINKS_SHOWN)).map((link) => ({
+    cells: [
+      link.robot,
+      link.peer,
+      percent(link.loss_out) || '-',
+      percent(link.loss_in) || '-',
+      link.round_trip_s === null ? '-' : `${(1e3 * link.round_trip_s).toFixed(1)} ms`,
+      `${link.lag ?? '-'}`,
+      [link.problem, 'dead sees'],
+    ],
+  })));
+}
+
 function showBudgets(picture) {
+  $('legacy').textContent = picture.legacy.length
+    ? `Every frame goes to all robots (older release or format_max: ${picture.legacy.join(', ')}).`
+    : '';
   const shown = [];
   for (const row of picture.robots) {
-    const known = row.classes.filter((use) => use.bytes_per_second >= 0);
-    if (!row.heard || !known.length) continue;
-    const total = known.reduce((sum, use) => sum + use.bytes_per_second, 0);
-    const budget = row.bytes_per_second;
-    const of = budget ? ` of ${rate(budget)}` : '';
-    shown.push(make('h3', `${row.robot}: ${rate(total)}${of}`));
-    for (const use of known) {
+    const { sends } = row;
+    if (!row.heard || !sends) continue;
+    let title = `${row.robot}: ${sends.estimated ? '~' : ''}${rate(sends.bytes_per_second)}`;
+    if (sends.budget) title += ` of ${rate(sends.budget)}`;
+    if (row.bytes_per_second) {
+      title += `, one copy ~${rate(sends.one_copy_bytes_per_second)} of ${rate(row.bytes_per_second)}`;
+    }
+    shown.push(make('h3', title));
+    const payload = row.classes.reduce((sum, use) => sum + use.bytes_per_second, 0);
+    for (const use of row.classes) {
       if (use.bytes_per_second < 0.5 && !use.pressure) continue;
-      const share = use.bytes_per_second / (budget || total || 1);
+      const share = use.bytes_per_second / (payload || 1);
       const waiting = use.pressure ? ', waits' : '';
       shown.push(meter(use.name, share, rate(use.bytes_per_second) + waiting,
         use.pressure ? 'pressed' : ''));
@@ -211,6 +238,7 @@ function show(picture) {
   $('network').className = network(picture) ? 'bad' : '';
   draw($('graph'), picture);
   showRobots(picture);
+  showLinks(picture);
   showBudgets(picture);
   showSubjects(picture);
   showDecisions(picture);
@@ -270,6 +298,7 @@ async function ask(path, fields, words, output = $('answer')) {
 }
 
 $('more').addEventListener('click', () => { allDecisions = !allDecisions; });
+$('more_links').addEventListener('click', () => { allLinks = !allLinks; });
 
 $('propose').addEventListener('submit', (event) => {
   event.preventDefault();

@@ -36,10 +36,15 @@ function local(ms) {
 function sample(picture) {
   const bytes = new Map();
   for (const row of picture.robots) {
-    const known = row.classes.filter((use) => use.bytes_per_second >= 0);
-    if (!row.heard || !known.length) continue;
-    const total = known.reduce((sum, use) => sum + use.bytes_per_second, 0);
-    bytes.set(row.robot, { total, budget: row.bytes_per_second || null });
+    const { sends } = row;
+    if (!row.heard || !sends) continue;
+    bytes.set(row.robot, {
+      total: sends.bytes_per_second,
+      estimated: sends.estimated,
+      radioBudget: sends.budget || null,
+      oneCopy: row.bytes_per_second ? sends.one_copy_bytes_per_second : null,
+      oneCopyBudget: row.bytes_per_second || null,
+    });
   }
   const subjects = new Map(picture.subjects.map((each) => [each.subject, {
     labels: each.labels,
@@ -110,10 +115,16 @@ function drawBytes(robots) {
   for (const robot of robots) {
     const of = samples.map((each) => each.bytes.get(robot));
     const look = { color: color(robot) };
-    lines.push(line(robot, of.map((each) => each?.total ?? null), { line: look }));
-    const budgets = of.map((each) => each?.budget ?? null);
-    if (budgets.some((each) => each !== null)) {
-      lines.push(line(`${robot}: budget`, budgets, { line: { ...look, dash: 'dash' } }));
+    for (const [name, key, style] of [
+      [of.some((each) => each?.estimated) ? `${robot} (estimate)` : robot, 'total', {}],
+      [`${robot}: radio budget`, 'radioBudget', { dash: 'dash' }],
+      [`${robot}: one copy (estimate)`, 'oneCopy', { width: 1 }],
+      [`${robot}: one-copy budget`, 'oneCopyBudget', { width: 1, dash: 'dot' }],
+    ]) {
+      const values = of.map((each) => each?.[key] ?? null);
+      if (values.some((each) => each !== null)) {
+        lines.push(line(name, values, { line: { ...look, ...style } }));
+      }
     }
   }
   return react($('plot_bytes'), lines, 'bytes a second', {});

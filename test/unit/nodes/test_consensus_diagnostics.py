@@ -4,10 +4,29 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from diagnostic_msgs.msg import DiagnosticStatus
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.nodes.consensus_diagnostics import ADMISSION, diagnosis, sighted
+from swarm_consensus.runtime.events import PeerLink, RadioStatus
 from swarm_consensus.views.picture import Picture
+
+
+def test_no_progress_is_a_warning_on_both_sides_and_legacy_robots_are_named() -> None:
+    swarm = Swarm(1)
+    swarm.elect()
+    link = PeerLink('r2', 0.25, None, None, 0)
+
+    def diagnosed(**radio: object) -> DiagnosticStatus:
+        return diagnosis(replace(swarm.status('r1').status, radio=RadioStatus(**radio)), '/r1')
+
+    healthy = diagnosed(links=(link,), legacy=('r2', 'r3'))
+    values = {pair.key: pair.value for pair in healthy.values}
+    assert (healthy.level, values['legacy robots']) == (DiagnosticStatus.OK, 'r2 r3')
+    assert values['link r2'] == 'loss out unknown, loss in 25 %, round trip unknown, lag 0'
+    own, peer = diagnosed(problem='stuck'), diagnosed(links=(replace(link, problem='stuck'),))
+    assert own.level == peer.level == DiagnosticStatus.WARN
+    assert own.message.startswith('stuck; ') and peer.message.startswith('r2: stuck; ')
 
 
 def test_who_looks_on_learns_what_a_robot_says_of_its_sight_and_its_file() -> None:
