@@ -23,10 +23,17 @@ from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import FrameHeader, TrafficClass, direct_receiver
 from swarm_consensus.transport.hashes import swarm_hash
+from swarm_consensus.transport.pieces import BatchPiece, IncomingLane
 
 _EXPANDER = Expander()
 # How often to look for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
+# Above the largest `frame_bytes_max`, with a signature.
+_BATCH_BYTES_MAX = 1 << 20
+_LANES_MAX = 256
+
+# Incomplete batches by sender, nonce, receiver and traffic class.
+Lanes = dict[tuple[str, int, str, int], IncomingLane]
 
 
 class _Envelope(msgspec.Struct, array_like=True):
@@ -50,8 +57,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--count', type=int, default=0, help='end after this many frames')
 
 
-def describe(header: FrameHeader, batch: bytes, signature: bytes = b'') -> list[str]:
-    """Return a line for the frame and one for each message in it; no signature is checked."""
+def describe(
+    header: FrameHeader, batch: bytes, signature: bytes = b'', lanes: Lanes | None = None
+) -> list[str]:
+    """
+    Return a line for the frame and one for each message in it; no signature is checked.
+
+    :param lanes: keeps pieces between calls. The piece that completes a batch is then followed by
+        the messages of that batch.
+    """
     try:
         name = TrafficClass(header.traffic_class).name.lower()
     except ValueError:
@@ -65,16 +79,38 @@ def describe(header: FrameHeader, batch: bytes, signature: bytes = b'') -> list[
     except (MalformedError, msgspec.MsgspecError) as error:
         return [line + signed, f'    not decodable: {error}']
     expanded = '' if plain is batch else f' ({len(plain)} before compression)'
-    return [line + expanded + signed, *(f'    {_message(each, header.to)}' for each in messages)]
+    lines = [line + expanded + signed]
+    for data in messages:
+        # Each by itself, since a newer release may have put one in.
+        try:
+            message = MESSAGES.decode(data)
+            lines.append(f'    {_message(message, data, header.to)}')
+            if lanes is not None and isinstance(message, BatchPiece):
+                for whole in _lane(lanes, header).receive(message):
+                    inner = describe(header, whole[: len(whole) - len(signature)])
+                    lines += (f'    {each}' for each in inner[1:])
+        except MalformedError as error:
+            lines.append(f'    {_unreadable(data, MESSAGES, error)}')
+    return lines
 
 
-def _message(data: msgspec.Raw, receiver: str) -> str:
-    """Return what a message says; each by itself, since a newer release may have put one in."""
-    try:
-        message = MESSAGES.decode(data)
-        to = msgspec.msgpack.decode(data, type=_Envelope).to
-    except MalformedError as error:
-        return _unreadable(data, MESSAGES, error)
+def _lane(lanes: Lanes, header: FrameHeader) -> IncomingLane:
+    """Return the lane of a frame, and evict the least recently used one if there are too many."""
+    key = header.sender, header.nonce, header.to, header.traffic_class
+    # A lane needs its class only for acknowledgements, and an observer sends none.
+    lanes[key] = lanes.pop(key, None) or IncomingLane(TrafficClass.BULK, _BATCH_BYTES_MAX)
+    if len(lanes) > _LANES_MAX:
+        del lanes[next(iter(lanes))]
+    return lanes[key]
+
+
+def _message(message: object, data: msgspec.Raw, receiver: str) -> str:
+    """Return what a message says, and to whom."""
+    if isinstance(message, BatchPiece):
+        start = message.index * message.piece_bytes
+        end = start + len(message.data)
+        return f'BatchPiece of batch {message.number}: bytes {start}..{end} of {message.size}'
+    to = msgspec.msgpack.decode(data, type=_Envelope).to
     text = _append(message) if isinstance(message, AppendEntries) else _short(message)
     return text + (f'  (for {", ".join(to)})' if to and not receiver else '')
 
@@ -140,6 +176,7 @@ def run(arguments: argparse.Namespace) -> int:
     wanted_swarm = None if arguments.swarm is None else swarm_hash(arguments.swarm)
     heard = False
     seen = 0
+    lanes: Lanes = {}
     done = threading.Event()
 
     def show(message: Frame) -> None:
@@ -157,7 +194,7 @@ def run(arguments: argparse.Namespace) -> int:
             return
         if done.is_set():
             return
-        lines = describe(header, frame.batch, frame.signature)
+        lines = describe(header, frame.batch, frame.signature, lanes)
         print('\n'.join(map(escaped, lines)), flush=True)
         seen += 1
         if arguments.count and seen >= arguments.count:

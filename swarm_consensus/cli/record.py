@@ -37,7 +37,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.mend is not None:
         return _mend(arguments.mend)
     from swarm_consensus.cli._silence import warn_of_silence
-    from swarm_consensus.cli.echo import describe
+    from swarm_consensus.cli.echo import Lanes, describe
     from swarm_consensus.live.bag import Bag, record
 
     stop = threading.Event()
@@ -64,8 +64,9 @@ def run(arguments: argparse.Namespace) -> int:
     print(f'recording into {path}', file=sys.stderr, flush=True)
     silence = warn_of_silence(lambda: bag.topics)
     problem = None
+    lanes: Lanes = {}
     try:
-        record(bag, stop, lambda frame: describe(frame.header, frame.batch, frame.signature))
+        record(bag, stop, lambda frame: describe(frame.header, frame.batch, frame.signature, lanes))
     except OSError as error:
         problem = error
     finally:

@@ -79,7 +79,7 @@ def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_pa
         assert decisions == [('animal', 'dog'), ('goal', 'dock')]
         assert found[f'/{robot}/swarm_status'][-1].leader == leader
         assert found[f'/{robot}/belief'][0].labels == ['cat', 'dog', 'fox']
-    frames = found['/swarm/frames/control']
+    frames = [each for name in swarm.names for each in found[f'/swarm/frames/control/to/{name}']]
     assert {frame.sender for frame in frames} == set(swarm.names)
     words = [each.data for each in found['/swarm/frames/decoded']]
     assert len(words) == sum(len(found[topic]) for topic in found if topic.startswith(

@@ -26,11 +26,34 @@ from swarm_consensus.protocols.tasks import AddTask, AddTaskWithData, CancelTask
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.frame import FrameHeader, TrafficClass
+from swarm_consensus.transport.pieces import BatchPiece, OutgoingLane
 
 
 def header(traffic_class: int = TrafficClass.LOG, to: str = '') -> FrameHeader:
     """A frame's header, as robot_1 would send it."""
     return FrameHeader(1, traffic_class, 5, 'robot_1', to, 9, 7, 42)
+
+
+@pytest.mark.parametrize('signature', [b'', bytes(64)], ids=['unsigned', 'signed'])
+def test_the_piece_that_completes_a_batch_shows_its_messages(signature: bytes) -> None:
+    """Pieces for two robots, interleaved and in reverse order."""
+    beat = Heartbeat(3, 'robot_1', 17, 4)
+    whole = MESSAGES.encode_batch([beat] * 50) + signature
+    lane, lanes = OutgoingLane(7, 256, 1, 10_000), {}
+    lane.put(whole)
+    *early, for_a, for_b = (
+        describe(header(to=to), MESSAGES.encode_batch([piece]), signature, lanes)[1:]
+        for piece in reversed(lane.take(0, lossy=False))
+        for to in ('>a', '>b')
+    )
+    assert {len(lines) for lines in early} == {1}
+    last = f'    BatchPiece of batch 7: bytes 0..256 of {len(whole)}'
+    assert for_a == for_b == [last, *[f'        {beat!r}'] * 50]
+
+
+def test_a_piece_of_an_oversized_batch_is_reported() -> None:
+    batch = MESSAGES.encode_batch([BatchPiece(1, 0, 1 << 30, 256, 0, 0, bytes(256))])
+    assert 'out of range' in describe(header(to='>a'), batch, b'', {})[-1]
 
 
 def test_messages_and_their_receivers_are_named() -> None:
