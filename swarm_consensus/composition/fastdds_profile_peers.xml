@@ -6,6 +6,7 @@
       <type>UDPv4</type>
       <sendBufferSize>16777216</sendBufferSize>
       <non_blocking_send>true</non_blocking_send>
+      <receiveBufferSize>4194304</receiveBufferSize>
       <maxInitialPeersRange>32</maxInitialPeersRange>
     </transport_descriptor>
     <transport_descriptor>

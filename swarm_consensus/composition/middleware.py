@@ -48,7 +48,7 @@ _KILTED_RCLPY = 9  # major version
 SEND_BUFFER_BYTES = 16 << 20
 # DDS says every 3 s (Fast DDS) or 8 s (Cyclone DDS) that a participant is there, which is how those
 # find each other again that were out of reach for longer than a lease. Robots say it more often.
-# Fast DDS says it once to all and once to each that it knows, 600 bytes each time: 6 kB/s.
+# Fast DDS says it once to all and once to each that it knows, 600 bytes each time.
 ANNOUNCEMENT_S_MIN = 1.0
 # On one host they say it more often still. A newcomer of Fast DDS announces itself before it reads
 # what comes in, and who knows it already does not answer a second time. Over loopback answers come
@@ -57,6 +57,14 @@ ANNOUNCEMENT_S_MIN = 1.0
 ANNOUNCEMENT_S_MIN_LOCALHOST = 0.3
 ANNOUNCEMENT_S_MAX = 3.0
 ANNOUNCEMENT_S_EACH = 0.1
+# So the announcements of Fast DDS grow with the square of the swarm. On a network the period is
+# stretched to keep them at this rate. Larger swarms use multicast instead, although Wi-Fi does not
+# repeat it: a longer period would keep clients waiting, and come too close to the lease of 20 s.
+ANNOUNCEMENTS_PER_S = 100
+UNICAST_ROBOTS_MAX = 20
+# A leader gets frames from all robots at once, and all topics share one socket. The default buffer
+# holds about 90 full packets. The kernel grants at most net.core.rmem_max.
+RECEIVE_BUFFER_BYTES = 4 << 20
 # Where a host of `static_peers` has a node, DDS can only guess: it announces itself to the ports of
 # the first so many. Fast DDS asks 4 by itself, which are taken where a robot has drivers, and then
 # robots never meet. Each announcement takes 18 kB per peer, so there they are made no more often
@@ -146,8 +154,7 @@ def files(network: Network, hears_itself: bool = True, robots: int = 0) -> dict[
     transports = _transports(network) if _describes_transports(network) else ('', '')
     if not transports[0] and _user_has_profile():
         return {}
-    period_s = _announcement_s(network, robots) if robots else 0.0
-    profile = _fastdds_profile(*transports, hears_itself, _discovery(network, period_s))
+    profile = _fastdds_profile(*transports, hears_itself, _discovery(network, robots))
     return dict.fromkeys(_profile_variables(), profile)
 
 
@@ -318,10 +325,16 @@ def _is_address(interface: str) -> bool:
     return True
 
 
-def _discovery(network: Network, period_s: float) -> str:
-    """Return how often a participant announces itself, and to whom."""
+def _discovery(network: Network, robots: int) -> str:
+    """Return how often a participant of Fast DDS announces itself, and to whom."""
     text = _ASK_THIS_HOST if network.transport == _LOCALHOST_UDP else ''
-    if period_s:
+    if robots:
+        period_s = _announcement_s(network, robots)
+        peers = network.static_peers or os.environ.get('ROS_STATIC_PEERS')
+        if robots > UNICAST_ROBOTS_MAX and network.discovery == 'subnet' and not peers:
+            text += '        <avoid_builtin_multicast>false</avoid_builtin_multicast>\n'
+        elif not _stays_here(network):
+            period_s = max(period_s, min(robots, UNICAST_ROBOTS_MAX) ** 2 / ANNOUNCEMENTS_PER_S)
         whole, part = divmod(round(period_s * 1e9), 1_000_000_000)
         text += (
             '        <discovery_config>\n          <leaseAnnouncement>\n'
@@ -379,6 +392,7 @@ def _transports(network: Network) -> tuple[str, str]:
             f'      <sendBufferSize>{SEND_BUFFER_BYTES}</sendBufferSize>\n'
             '      <non_blocking_send>true</non_blocking_send>\n'
         )
+    details += f'      <receiveBufferSize>{RECEIVE_BUFFER_BYTES}</receiveBufferSize>\n'
     if network.static_peers or network.transport == _LOCALHOST_UDP:
         details += f'      <maxInitialPeersRange>{PEER_PARTICIPANTS}</maxInitialPeersRange>\n'
     names = ['swarm_udp']

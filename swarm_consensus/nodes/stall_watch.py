@@ -13,8 +13,8 @@ import threading
 import time
 
 LOOK_S = 3.0
-# The lease of Fast DDS is 20 s from the last announcement, which may be 3 s old.
-STALL_S = 17.0
+# The lease of Fast DDS is 20 s from the last announcement, which may be 4 s old.
+STALL_S = 16.0
 
 
 class StallWatch:
