@@ -97,8 +97,9 @@ def describe(
 def _lane(lanes: Lanes, header: FrameHeader) -> IncomingLane:
     """Return the lane of a frame, and evict the least recently used one if there are too many."""
     key = header.sender, header.nonce, header.to, header.traffic_class
+    lane = lanes.pop(key, None)
     # A lane needs its class only for acknowledgements, and an observer sends none.
-    lanes[key] = lanes.pop(key, None) or IncomingLane(TrafficClass.BULK, _BATCH_BYTES_MAX)
+    lanes[key] = lane or IncomingLane(TrafficClass.BULK, _BATCH_BYTES_MAX)
     if len(lanes) > _LANES_MAX:
         del lanes[next(iter(lanes))]
     return lanes[key]
