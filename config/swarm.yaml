@@ -65,6 +65,8 @@ topics:
   #decision: decision
   # Topic. State of the swarm, as this robot sees it.
   #swarm_status: swarm_status
+  # Topic. Traffic of this robot, and the loss, round-trip time and lag of its links.
+  #radio_status: radio_status
   # Topic. Why inference_node or agent_node publishes no beliefs.
   #inference_status: inference_status
   # Topic. How many beliefs a second are useful while the byte budget is short.
@@ -326,6 +328,9 @@ consensus:
   # How much of the byte budget may leave at once after a pause. 0: a second of the budget, or a
   # little more than the largest frame. Between 0 and 1000000000 bytes.
   #burst_bytes: 0
+  # Like `bytes_per_second`, but every copy of a frame counts, as do acknowledgements and resent
+  # pieces. 0: no budget. Between 0 and 1000000000 bytes/s.
+  #radio_bytes_per_second: 0
   # Batches of at least this size are compressed (zstd) if that helps. 0: none. Every robot reads
   # compressed batches. Between 0 and 1000000 bytes.
   #compress_min_bytes: 500

@@ -249,6 +249,15 @@ CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
         maximum=1_000_000_000,
     ),
     Parameter(
+        'radio_bytes_per_second',
+        0,
+        'Like `bytes_per_second`, but every copy of a frame counts, as do acknowledgements and '
+        'resent pieces. 0: no budget.',
+        'bytes/s',
+        minimum=0,
+        maximum=1_000_000_000,
+    ),
+    Parameter(
         'compress_min_bytes',
         500,
         'Batches of at least this size are compressed (zstd) if that helps. 0: none. Every robot '

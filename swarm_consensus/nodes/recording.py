@@ -29,7 +29,11 @@ ACTIVITIES = 'activity_names'
 # The newest format that the recorded robot knew. Its replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
 # The settings that recordings of release 0.2 lack.
-_ADDED: Mapping[str, Any] = {KNOWN_FORMAT: 12, 'harmless_activities': []}
+_ADDED: Mapping[str, Any] = {
+    KNOWN_FORMAT: 12,
+    'harmless_activities': [],
+    'radio_bytes_per_second': 0,
+}
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:

@@ -62,6 +62,7 @@ class RuntimeConfig:
     :param bytes_per_second: most that this robot puts on the radio, whole frames by
         `transport.budget.wire_bytes`; 0: no budget.
     :param burst_bytes: most at once after a pause; 0: the least with which every frame can leave.
+    :param radio_bytes_per_second: a second budget, which counts every copy of a frame; 0: none.
     :param compress_min_bytes: batches of so many bytes or more are compressed, where that gains;
         0: none are.
     :param linger_ns: how long after a frame with beliefs, or bulk, the next one waits for company.
@@ -151,6 +152,7 @@ class RuntimeConfig:
     copies: bool = False
     tasks: TaskSettings = field(default_factory=TaskSettings)
     members_commands: tuple[str, ...] = ()
+    radio_bytes_per_second: int = 0
 
     def __post_init__(self) -> None:
         if self.guest and not self.open_membership:
@@ -205,15 +207,26 @@ class RuntimeConfig:
         return self.burst_bytes or self._least_burst
 
     @property
+    def name_bytes(self) -> int:
+        """Return the length of the longest name of a robot."""
+        return max(len(robot.encode()) for robot in (*self.robots, self.robot))
+
+    @property
+    def rate_per_peer(self) -> int:
+        """Return the bytes a second that the budgets allow for every peer at once; 0: any."""
+        share = self.radio_bytes_per_second // max(1, len(self.robots) - 1)
+        return min(filter(None, (self.bytes_per_second, share)), default=0)
+
+    @property
     def _least_burst(self) -> int:
-        name_bytes = max(len(robot.encode()) for robot in (*self.robots, self.robot))
+        name_bytes = self.name_bytes
         frame = wire_bytes(name_bytes, name_bytes, self.frame_bytes_max, SIGNATURE_BYTES)
         return least_burst(self.bytes_per_second, frame)
 
     @property
     def _least_rate(self) -> int:
         """Return the least byte budget with which a robot can lead."""
-        name_bytes = max(len(robot.encode()) for robot in (*self.robots, self.robot))
+        name_bytes = self.name_bytes
         heartbeat = wire_bytes(name_bytes, 0, HEARTBEAT_BYTES + name_bytes, 0)
         return max(RATE_MIN, 2 * heartbeat * SECOND // (self.tick_ns * self.heartbeat_ticks))
 
@@ -222,6 +235,13 @@ class RuntimeConfig:
             raise ValueError(
                 f'linger ({self.linger_ns} ns) and compress_min_bytes '
                 f'({self.compress_min_bytes}) must not be negative'
+            )
+        least = self._least_rate * max(1, len(self.robots) - 1)
+        if self.radio_bytes_per_second and self.radio_bytes_per_second < least:
+            raise ValueError(
+                f'radio_bytes_per_second is {self.radio_bytes_per_second}, must be 0 for no budget '
+                f'or at least {least}, twice what the heartbeats of a leader of {len(self.robots)} '
+                'robots take: raise it, or heartbeat_ticks and election_ticks'
             )
         if not self.bytes_per_second:
             if self.burst_bytes:

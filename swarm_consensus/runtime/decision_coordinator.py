@@ -57,6 +57,8 @@ class DecisionCoordinator:
     :param request_ids: of this robot's own proposals.
     :ivar sight: whether beliefs of this robot count, and if not, why.
     :ivar trail: takes the evidence of decisions to the event log.
+    :ivar partial: this robot gets only a part of the evidence on committed subjects
+        (evidence_routes.py), so it leaves the proposals to the voters.
     """
 
     def __init__(
@@ -80,6 +82,7 @@ class DecisionCoordinator:
         self._sequence = 0
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
+        self.partial = False
         self.sight = Sight(config)
         self.trail = AuditTrail(state.missions)
 
@@ -322,7 +325,7 @@ class DecisionCoordinator:
         if attempt is None:
             patience_ns = 0 if leads else self._config.propose_patience_ns
             attempt = self._attempts[subject] = _Attempt(now_ns + patience_ns)
-        if attempt.request_id or (now_ns < attempt.due_ns and not leads):
+        if self.partial or attempt.request_id or (now_ns < attempt.due_ns and not leads):
             return
         first_ns = self._subjects.first_ns(subject)
         attempt.request_id = self._request_ids.new()
@@ -368,6 +371,16 @@ class DecisionCoordinator:
             return None
         attempt.said_no_quorum = True
         return no_answer(subject, Level.COMMITTED, status, reason)
+
+    def without_quorum(self, reason: str, now_ns: int) -> list[Decision]:
+        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
+        answers = []
+        for subject, attempt in self._attempts.items():
+            late = now_ns >= attempt.due_ns + self._config.proposal_timeout_ns
+            if late and not attempt.said_no_quorum:
+                attempt.said_no_quorum = True
+                answers.append(no_answer(subject, Level.COMMITTED, Status.NO_QUORUM, reason))
+        return answers
 
     @property
     def in_flight(self) -> KeysView[str]:

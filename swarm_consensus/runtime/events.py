@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -116,7 +117,7 @@ class RadioStatus:
     problem: str = ''
 
 
-@value
+@dataclass(frozen=True, slots=True)
 class RobotStatus:
     """
     The status of the swarm, as one robot sees it (msg/SwarmStatus.msg).
@@ -180,7 +181,8 @@ class RobotStatus:
     format: int = 1
     lagging: tuple[str, ...] = ()
     admission: str = ''
-    radio: RadioStatus | None = None
+    # Recordings compare outputs by their repr, and those of release 0.2 lack this field.
+    radio: RadioStatus | None = field(default=None, repr=False)
 
 
 @value

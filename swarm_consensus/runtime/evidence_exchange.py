@@ -33,6 +33,7 @@ from swarm_consensus.runtime.averages import Averages
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.evidence_routes import EvidenceRoutes
 from swarm_consensus.runtime.features import NEVER, Feature
 from swarm_consensus.runtime.fused_subjects import hello_ticks, ticks
 from swarm_consensus.runtime.robust_fusion import HEARS_TOPIC, RobustFusion
@@ -125,7 +126,9 @@ class EvidenceExchange(Feature):
         # What features say in the same way, and how often they did in this boot.
         self._carried = core.carried
         self._sequence = 0
+        # When and from which robot the message came that is being processed.
         self._now_ns = 0
+        self._from = ''
         # Whether there may be something to do since it was last done.
         self._stirred = True
         self.used = config.objects or any(
@@ -142,6 +145,7 @@ class EvidenceExchange(Feature):
         self._averages = Averages(*common)
         self._robusts = RobustFusion(*common)
         self._fusions = [each for each in (self._averages, self._robusts) if each.used]
+        self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
         self._present: frozenset[str] = frozenset()
         # The same, sorted, and of what: the membership and the tick.
         self._present_sorted: tuple[str, ...] = ()
@@ -178,7 +182,7 @@ class EvidenceExchange(Feature):
         """Take in a message of another robot."""
         if not self.used:
             return
-        sender = receipt.sender
+        self._from = sender = receipt.sender
         self._now_ns = now_ns
         self._stirred = True
         if isinstance(message, Shares):
@@ -264,7 +268,7 @@ class EvidenceExchange(Feature):
         """Return after how many ticks, at least 1, something is due by time alone."""
         if not self.used:
             return NEVER
-        ticks = self._relay.idle_ticks()
+        ticks = min(self._relay.idle_ticks(), self._routes.idle_ticks())
         for fusion in self._fusions:
             ticks = min(ticks, fusion.idle_ticks())
         return ticks
@@ -275,6 +279,7 @@ class EvidenceExchange(Feature):
         if not self.used or not (self._stirred or closed or self._carried.waits):
             return
         self._stirred = False
+        self._routes.update()
         for subject in closed:
             self._relay.forget(subject)
         for fusion in self._fusions:
@@ -291,7 +296,8 @@ class EvidenceExchange(Feature):
             found += fusion.take_effects()
         for effects in found:
             for send in effects.send if effects is not None else ():
-                sender.offer(send.message, send.to, send.key)
+                self._routes.send(send)
+        self._routes.step()
         if self._relay.dropped:
             self._deciding.dropped.update(self._relay.dropped)
             self._relay.dropped.clear()
@@ -336,6 +342,7 @@ class EvidenceExchange(Feature):
         outcome = self._deciding.offer(contribution, self._now_ns)
         if outcome is EvidenceResult.ACCEPTED:
             self._touched.add(item.topic)
+            self._routes.forward(item, self._from)
             return self._life(contribution)
         return REFUSED if outcome in _OF_NO_USE else KNOWN
 

@@ -25,7 +25,7 @@ from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
 # 1 is that of the first release. A kind that comes with a newer one stands in wire.FORMATS.
-NEWEST_FORMAT = 13
+NEWEST_FORMAT = 14
 # Key of the request by which this robot proposes it; those of users are not negative.
 PROPOSAL = -2
 
@@ -47,6 +47,11 @@ class KnownFormat:
     newest: Annotated[int, Bounds(minimum=1, maximum=2**31 - 1)]
 
 
+def known_format(config: RuntimeConfig) -> int:
+    """Return the newest format that a robot may use."""
+    return min(config.format_max or NEWEST_FORMAT, NEWEST_FORMAT)
+
+
 class Formats:
     """
     The formats as one robot knows them.
@@ -60,7 +65,7 @@ class Formats:
         self._robot = config.robot
         self._robots = config.robots
         self._state = state
-        self.known = min(config.format_max or NEWEST_FORMAT, NEWEST_FORMAT)
+        self.known = known_format(config)
         self._told: dict[str, tuple[int, int]] = {}
         # Members that do not know the format in force, and since when.
         self._lagging: dict[str, tuple[int, int]] = {}
@@ -97,6 +102,10 @@ class Formats:
     def told(self, robot: str, incarnation: int, message: KnownFormat) -> None:
         """Take in what a robot knows in this boot; the next one may be of another release."""
         self._told[robot] = (incarnation, message.newest)
+
+    def implied(self, robot: str, incarnation: int, format_: int) -> None:
+        """Note that the header of a frame shows that its sender knows a format."""
+        self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))
 
     def message_due(self, now_ns: int) -> KnownFormat | None:
         """Return what to tell all others now, if it is time."""

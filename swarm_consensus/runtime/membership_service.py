@@ -153,11 +153,16 @@ class MembershipService:
 
     def receive(self, sender: str, incarnation: int, message: Message, now_ns: int) -> None:
         """Take in a message of the membership."""
-        self._catch_up(now_ns)
-        self._swim.receive(sender, incarnation, message)
+        if sender not in self._members.deaf:
+            self._catch_up(now_ns)
+            self._swim.receive(sender, incarnation, message)
 
     def carry_out(self, sender: Sender, now_ns: int, outputs: list[Output]) -> None:
         """Do what is due, and send and tell what comes of it."""
+        overlay = sender.overlay
+        watched = overlay.ring if overlay.audience else ()
+        direct, voters = self._members.direct, sender.links.voters
+        self._swim.set_neighbours(direct, watched, overlay.audience, voters)
         if self._elapsed >= self._due:
             self._catch_up(now_ns)
         effects = self._swim.take_effects()
@@ -168,10 +173,15 @@ class MembershipService:
             sender.offer(send.message, send.to)
         for event in effects.events:
             self._tell(event, outputs)
+            if event.news is News.FORGOTTEN:
+                sender.links.forget(event.robot)
+            elif event.news is News.SUSPECTED and watched and event.robot in self._members.certain:
+                self._members.presume(event.robot, now_ns)
         if self._swim.changes != self._changes:
             self._changes = self._swim.changes
             states = {member.robot: member.state for member in self._swim.members()}
             self._members.certain = frozenset(r for r, s in states.items() if s is State.ALIVE)
+            self._members.suspects = frozenset(r for r, s in states.items() if s is State.SUSPECT)
             self._members.left = frozenset(r for r, s in states.items() if s is State.LEFT)
 
     def leave(self, sender: Sender) -> None:
@@ -198,6 +208,7 @@ class MembershipService:
         self._swim.heard_all(
             (robot, incarnation, (now_ns - at_ns) // self._tick_ns - self._elapsed)
             for robot, incarnation, at_ns in self._members.heard_since(since_ns)
+            if robot not in self._members.deaf
         )
 
     def _tell(self, event: MemberEvent, outputs: list[Output]) -> None:

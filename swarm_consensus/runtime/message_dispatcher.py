@@ -24,6 +24,7 @@ from swarm_consensus.runtime.events import (
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.formats import Formats, KnownFormat
 from swarm_consensus.runtime.membership_service import SWIM_TYPES, MembershipService
+from swarm_consensus.runtime.overlay import Reachability
 from swarm_consensus.runtime.past import Past, remembered
 from swarm_consensus.runtime.peer_tracker import NameInUse, Presence
 from swarm_consensus.runtime.raft_driver import RaftDriver
@@ -31,12 +32,14 @@ from swarm_consensus.runtime.reach import Reach
 from swarm_consensus.runtime.sight import NoEvidence
 from swarm_consensus.runtime.wire import FORMATS, NAMED_ONLY
 from swarm_consensus.transport.codec import Unknown
-from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.transport.errors import MalformedError
+from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameHeader, TrafficClass
 from swarm_consensus.transport.guard import Contact, Guard, Receipt, Verdict
 
 _NAMED_ONLY = NAMED_ONLY | {Presence}
 # An Enum is slow to give its members, and each frame passes here.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.REBOOTED
+_SAME = Contact.SAME
 # Takes in (what the guard says of the frame, the message, the time in ns, the outputs).
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
 
@@ -85,6 +88,7 @@ class MessageDispatcher:
             KnownFormat: self._on_known_format,
             NotNamed: self._on_not_named,
             NoEvidence: self._on_no_evidence,
+            Reachability: self._on_reachability,
             Unknown: self._on_unknown,
         }
         # While the disk of this robot is full none of these is taken in.
@@ -102,6 +106,9 @@ class MessageDispatcher:
         if receipt.verdict is not _ACCEPTED:
             return self._not_accepted(frame, receipt, now_ns, outputs)
         self._members.contact(now_ns)
+        self._members.note_release(frame.header, now_ns)
+        if receipt.contact is not _SAME:
+            self._new_boot(frame.header, receipt, now_ns)
         if not self._members.probing:
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
             if in_use is not None:
@@ -118,9 +125,34 @@ class MessageDispatcher:
             self._swim.heard(receipt.sender, receipt.incarnation, now_ns)
         if self._members.probing:
             self._past.hear(receipt.sender, receipt.messages)
+            if receipt.direct:
+                self._members.addressed_by.add(receipt.sender)
+        elif receipt.direct:
+            for whole in self._assemble(frame.header, receipt, now_ns):
+                for message in whole.messages:
+                    self._message(whole, message, now_ns, outputs)
         for message in receipt.messages:
             self._message(receipt, message, now_ns, outputs)
         return True
+
+    def _new_boot(self, header: FrameHeader, receipt: Receipt[object], now_ns: int) -> None:
+        if receipt.contact is _REBOOTED:
+            self._sender.links.forget(header.sender)
+            self._members.note_isolation(header.sender, False, now_ns)
+        if header.nonce & DIRECT_BIT:
+            self._formats.implied(header.sender, header.incarnation, DIRECT_FORMAT)
+
+    def _assemble(
+        self, header: FrameHeader, receipt: Receipt[object], now_ns: int
+    ) -> list[Receipt[object]]:
+        """Pass a direct frame to its link; returns the batches that its pieces complete."""
+        links = self._sender.links
+        try:
+            wholes = links.receive(header.sender, header.traffic_class, receipt.messages, now_ns)
+            return [self._guard.assembled(header, whole) for whole in wholes] if wholes else []
+        except MalformedError:
+            self._deciding.dropped['MALFORMED_PIECES'] += 1
+            return []
 
     def _not_accepted(
         self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
@@ -132,6 +164,7 @@ class MessageDispatcher:
             if receipt.vouched:
                 self._members.contact(now_ns)
                 if is_probe:
+                    self._members.note_release(header, now_ns)
                     self._remind(frame)
                     self._members.probe_heard(header, now_ns)
             return is_probe
@@ -164,8 +197,13 @@ class MessageDispatcher:
         robot, nonce = frame.header.sender, frame.header.nonce
         if self._members.probing or robot not in self._log_members.robots:
             return
+        promise, audience = self._raft.promise_of(robot), self._sender.overlay.audience
+        if audience and robot not in audience and not promise.term:
+            if self._config.robot not in self._raft.membership.voters:
+                # The voters and its neighbours know as much.
+                return
         incarnation = max(self._members.silence(robot, 0)[1], self._swim.incarnation(robot))
-        for message in remembered(robot, nonce, incarnation, self._raft.promise_of(robot)):
+        for message in remembered(robot, nonce, incarnation, promise):
             self._sender.offer(message, (robot,), in_class=TrafficClass.ELECTION)
 
     def _message(
@@ -183,7 +221,7 @@ class MessageDispatcher:
             return
         handler = self._handlers.get(kind)
         if handler is None and not self._work.held:
-            # None: this robot shares no models.
+            # None: it was for the link, or this robot lacks the feature.
             handler = self._with_disk.get(kind)
         if handler is not None:
             handler(receipt, message, now_ns, outputs)
@@ -216,6 +254,11 @@ class MessageDispatcher:
         self, receipt: Receipt[object], message: NoEvidence, now_ns: int, _: list[Output]
     ) -> None:
         self._deciding.sight.receive(receipt.sender, message, now_ns)
+
+    def _on_reachability(
+        self, receipt: Receipt[object], message: Reachability, now_ns: int, _: list[Output]
+    ) -> None:
+        self._sender.overlay.receive(receipt.sender, message, now_ns)
 
     def _on_unknown(self, _: Receipt[object], __: Unknown, ___: int, ____: list[Output]) -> None:
         self._deciding.dropped['UNKNOWN_KIND'] += 1

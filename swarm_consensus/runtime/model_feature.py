@@ -247,7 +247,7 @@ class ModelFeature(Feature):
             self._sender.offer(
                 ContributionNotification(model.setup.name, own.encoded()), key=model.subject
             )
-            model.tell_ns = now_ns + TELL_NS
+            model.tell_ns = now_ns + TELL_NS * self._sender.overlay.stretch
 
     def read_confirmed(self, request_id: str, index: int) -> None:
         """Let the cleanup go on that asked for this read, if any."""

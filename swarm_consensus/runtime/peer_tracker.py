@@ -4,6 +4,10 @@ Who is heard: when each robot was last, and whether another one bears our name.
 A robot that is not heard here need not be gone: the membership asks others
 (membership_service.py).
 
+Every header shows whether its sender knows direct frames. A robot uses them unless it hears one
+that does not. It cannot wait for the log to say so: a large fleet that broadcasts everything
+overloads its network before it has elected a leader.
+
 Two robots of one name would share a vote, so a robot listens before it takes part. An active
 robot that hears its own name asked for answers at once, and so does every other robot that hears
 both, because a middleware may need seconds until the two hear each other. Of two that start
@@ -26,7 +30,7 @@ from swarm_consensus.protocols.bounds import UNSIGNED_64
 from swarm_consensus.protocols.gossip.swim.messages import Ack, Ping
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.transport.frame import FrameHeader
+from swarm_consensus.transport.frame import DIRECT_BIT, FrameHeader
 
 # Signs of life in a peer_timeout where bytes are too few; else as many as are configured.
 PRESENCES_A_TIMEOUT = 3
@@ -38,6 +42,8 @@ PROBES = 8
 LONELY_PROBES = 4
 # Questions to whoever bears a name have numbers from here; those of reach.py are smaller.
 QUESTION_BASE = 1 << 62
+# Peer timeouts of silence after which a robot without direct frames no longer counts.
+LEGACY_TIMEOUTS = 5
 
 
 @value
@@ -98,7 +104,12 @@ class PeerTracker:
     :ivar probing: this robot still listens for its own name.
     :ivar presence_due_ns: when the next sign of life is to be sent.
     :ivar certain: robots that are there by the membership, and no suspects.
+    :ivar suspects: robots that the membership suspects.
     :ivar left: robots that have left.
+    :ivar deaf: robots that are heard but receive nothing, which do not count as alive.
+    :ivar direct: whether this robot sends direct frames.
+    :ivar addressed_by: robots that sent direct frames while this one listened for its name.
+    :ivar must_broadcast: the next sign of life goes to all: it is the first, or answers a namesake.
     """
 
     def __init__(
@@ -123,6 +134,16 @@ class PeerTracker:
         self._alive_of: tuple[int, frozenset[str], frozenset[str]] | None = None
         self.certain: frozenset[str] = frozenset()
         self.left: frozenset[str] = frozenset()
+        self.suspects: frozenset[str] = frozenset()
+        self.deaf: frozenset[str] = frozenset()
+        self.direct = self._knows_direct = bool(nonce & DIRECT_BIT)
+        self.must_broadcast = True
+        self.addressed_by: set[str] = set()
+        self._legacy: dict[str, int] = {}
+        # When each robot first and last said that it is isolated.
+        self._isolation: dict[str, tuple[int, int]] = {}
+        self._presumed_until_ns: dict[str, int] = {}
+        self._contact_ns = now_ns
         self._named = frozenset(config.robots)
         alone = config.robots == (config.robot,) and not config.open_membership
         self._probe_until_ns = now_ns + config.name_probe_ns * (1 if alone else LONELY_PROBES)
@@ -141,9 +162,51 @@ class PeerTracker:
 
     def contact(self, now_ns: int) -> None:
         """Note that something of the swarm is heard: from now somebody can tell us of our name."""
+        self._contact_ns = now_ns
         if not self._in_contact:
             self._in_contact = True
             self._probe_until_ns = now_ns + self._config.name_probe_ns
+
+    def isolated(self, now_ns: int) -> bool:
+        """Return whether nothing of the swarm was heard within the peer timeout."""
+        return now_ns - self._contact_ns > self._config.peer_timeout_ns
+
+    @property
+    def legacy(self) -> tuple[str, ...]:
+        """Return the robots because of which this one sends no direct frames."""
+        return tuple(sorted(self._legacy)) if self._knows_direct else (self._config.robot,)
+
+    def note_release(self, header: FrameHeader, now_ns: int) -> None:
+        """Note whether the sender of an authentic frame knows direct frames."""
+        if not header.nonce & DIRECT_BIT:
+            self._legacy[header.sender] = now_ns
+            self.direct = False
+        elif self._legacy:
+            self._legacy.pop(header.sender, None)
+
+    def note_isolation(self, robot: str, isolated: bool, now_ns: int) -> None:
+        """Note whether a peer says that it receives nothing."""
+        first_ns, _ = self._isolation.pop(robot, (now_ns, now_ns))
+        if isolated:
+            self._isolation[robot] = first_ns, now_ns
+
+    def presume(self, robot: str, now_ns: int) -> None:
+        """Count a new suspect as alive for a moment, in which it can refute the suspicion."""
+        self._presumed_until_ns[robot] = now_ns + self._config.peer_timeout_ns // 8
+        self._changes += 1
+
+    def expire(self, now_ns: int) -> None:
+        """Update `direct` and `deaf`; at each tick."""
+        timeout_ns = self._config.peer_timeout_ns
+        if self._knows_direct and not self.direct:
+            oldest_ns = now_ns - LEGACY_TIMEOUTS * timeout_ns
+            self._legacy = {robot: at for robot, at in self._legacy.items() if at >= oldest_ns}
+            self.direct = not self._legacy
+        if self._isolation or self.deaf:
+            said = {r: at for r, at in self._isolation.items() if now_ns - at[1] <= timeout_ns}
+            deaf = frozenset(r for r, (first, last) in said.items() if last - first >= timeout_ns)
+            self._changes += deaf != self.deaf
+            self._isolation, self.deaf = said, deaf
 
     def heard(self, robot: str, incarnation: int, now_ns: int) -> bool:
         """Note a frame of a peer; returns whether the peer was gone until now."""
@@ -156,7 +219,8 @@ class PeerTracker:
         heard.at_ns, heard.incarnation = now_ns, incarnation
         if was_gone:
             self._changes += 1
-        return was_gone
+        # With direct frames, most members are silent here most of the time.
+        return was_gone and not (self.direct and robot in self._alive and robot in self.certain)
 
     def alive(self, now_ns: int) -> tuple[str, ...]:
         """
@@ -173,8 +237,14 @@ class PeerTracker:
         peers = {robot for robot, heard in self._heard.items() if now_ns - heard.at_ns <= limit}
         # Nobody goes before the one that was silent for longest does, and who comes is a change.
         oldest_ns = min((self._heard[robot].at_ns for robot in peers), default=now_ns)
-        self._alive_until_ns, self._alive_of = oldest_ns + limit, standing
-        self._alive = tuple(sorted((peers - self.left) | self.certain | {self._config.robot}))
+        presumed = {r: until for r, until in self._presumed_until_ns.items() if until >= now_ns}
+        self._presumed_until_ns = presumed
+        self._alive_until_ns = min([oldest_ns + limit, *presumed.values()])
+        self._alive_of = standing
+        # A robot that hears nobody gets no news, so what the membership says is out of date.
+        if peers or not self.direct:
+            peers = (peers.union(presumed) - self.left | self.certain) - self.deaf
+        self._alive = tuple(sorted(peers | {self._config.robot}))
         return self._alive
 
     def named(self, robots: tuple[str, ...]) -> tuple[str, ...]:
@@ -238,9 +308,11 @@ class PeerTracker:
             return False
         late_ns = (LONELY_PROBES - 1) * self._config.name_probe_ns
         if told and now_ns < self._probe_until_ns + late_ns:
-            if not self._named.intersection(self._heard) <= told:
+            expected = self.addressed_by if self.direct else self._heard
+            if not self._named.intersection(expected) <= told:
                 return False
         self.probing = False
+        self.must_broadcast = True
         self.presence_due_ns = now_ns
         return True
 
@@ -317,6 +389,7 @@ class PeerTracker:
         if not self.probing:
             # Answer a probe at once: the newcomer is to hear us before its probe ends.
             self.presence_due_ns = now_ns
+            self.must_broadcast = True
         if len(seen) < IMPOSTOR_FRAMES:
             return False
         seen.clear()

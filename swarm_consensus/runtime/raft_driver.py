@@ -74,6 +74,12 @@ class RaftDriver:
         self._config = core.config
         self._raft = core.raft
         self._raft.continues = self._continues
+        self._peers = core.members
+        links = core.sender.links
+        self._raft.lossy = links.lossy
+        self._raft.in_transit = lambda robot, snapshot: links.busy(
+            robot, TrafficClass.BULK if snapshot else TrafficClass.LOG
+        )
         self._state = core.state
         self._storage = core.storage
         self._sender = core.sender
@@ -122,6 +128,8 @@ class RaftDriver:
         if self._held is not None:
             self._missed_ticks += ticks
             return
+        self._raft.set_direct(self._peers.direct)
+        self._sender.links.voters = self._raft.membership.voters
         self._raft.pass_time(ticks if self._leases else min(ticks, ticks_max))
 
     def _let_missed_time_pass(self) -> None:

@@ -27,7 +27,7 @@ FOUNDING_PART = 3
 def raft_config(config: RuntimeConfig) -> RaftConfig:
     """Return the settings of Raft."""
     settings = _raft_config(config)
-    rate = config.bytes_per_second
+    rate = config.rate_per_peer
     if not rate:
         return settings
     return replace(

@@ -143,6 +143,7 @@ class RecallFeature(Feature):
         if not self._has_memory:
             return
         sketches = self.team.sketches
+        sketches.stretch = self._sender.overlay.stretch
         due = sketches.ticks_until_due()
         if due is not None and due <= 0:
             sketches.send(self._there(now_ns))

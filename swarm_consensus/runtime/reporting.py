@@ -22,6 +22,7 @@ from swarm_consensus.runtime.events import (
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.forks import ForkNotices
 from swarm_consensus.runtime.formats import Formats
+from swarm_consensus.runtime.link_health import LinkHealth
 from swarm_consensus.runtime.membership_service import MembershipService
 from swarm_consensus.transport.frame import FrameCounters, TrafficClass
 
@@ -61,6 +62,7 @@ class Reporter:
         self._lagging: tuple[str, ...] = ()
         self._admission = admission
         self._flow = flow
+        self._links = LinkHealth(core)
         self._due_ns = 0
         self._last: tuple[object, ...] = ()
         self._alive: tuple[str, ...] = (config.robot,)
@@ -112,6 +114,7 @@ class Reporter:
         self._forks.tell(status, outputs)
         self._notices_of_formats(alive, now_ns, outputs)
         admission = self._admission.look(status, alive, now_ns, outputs)
+        radio = self._links.status(alive, now_ns, outputs)
         self._outside = status.outside
         self._changes = swim.changes
         self._last = (status.role, status.leader, status.term)
@@ -167,6 +170,7 @@ class Reporter:
                     format=self._format,
                     lagging=self._lagging,
                     admission=admission,
+                    radio=radio,
                     **fields,
                 )
             )
@@ -211,6 +215,9 @@ class Reporter:
             self._format = self._formats.in_force
             outputs.append(Notice(f'all robots know format {self._format}: it is used from now on'))
         boots = [(robot, self._members.silence(robot, now_ns)[1]) for robot in alive]
+        if self._members.direct:
+            # Nothing is known of the release of a robot that was never heard here.
+            boots = [boot for boot in boots if boot[1]]
         lagging = self._formats.lagging(boots, now_ns)
         for robot in set(lagging) - set(self._lagging):
             text = (
@@ -229,7 +236,10 @@ class Reporter:
     ) -> None:
         for robot in sorted(set(self._alive) - set(alive) - left):
             seconds = self._config.peer_timeout_ns * 1e-9
-            outputs.append(Notice(f'{robot} not heard for {seconds:g} s', warning=True))
+            text = f'{robot} not heard for {seconds:g} s'
+            if robot in self._members.deaf:
+                text = f'{robot} sends but receives nothing: check its address and its firewall'
+            outputs.append(Notice(text, warning=True))
         if status.leader and status.leader != self._leader:
             outputs.append(Notice(f'{status.leader} leads in term {status.term}'))
             self._leader = status.leader

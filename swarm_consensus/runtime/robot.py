@@ -36,7 +36,7 @@ from swarm_consensus.runtime.events import (
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
 from swarm_consensus.runtime.feature_table import COMMANDS, FEATURES, REPLICATED_TYPES
 from swarm_consensus.runtime.features import Feature, with_own
-from swarm_consensus.runtime.formats import NEWEST_FORMAT, Formats
+from swarm_consensus.runtime.formats import NEWEST_FORMAT, Formats, known_format
 from swarm_consensus.runtime.keyvalue_requests import KEY_VALUE
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.lease_clock import LeaseClock
@@ -64,7 +64,7 @@ from swarm_consensus.runtime.wire import FORMATS, MESSAGES
 from swarm_consensus.storage import Storage
 from swarm_consensus.storage.chunks import Chunks, MemoryChunks
 from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.frame import FrameCounters, TrafficClass
+from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameCounters, TrafficClass
 from swarm_consensus.transport.guard import Guard
 from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.keys import Keys
@@ -120,6 +120,8 @@ class RobotRuntime:
         self.disk = storage = AttendedStorage(storage)
         self._incarnation = incarnation
         nonce = random.getrandbits(63)
+        if known_format(config) >= DIRECT_FORMAT:
+            nonce |= DIRECT_BIT
         counters = FrameCounters()
         swarm = swarm_hash(config.swarm)
         verifier = None if keys is None else Verifier(keys.public.robots)
@@ -172,7 +174,14 @@ class RobotRuntime:
             now_ns=now_ns,
         )
         self._sender = Sender(
-            config, outbox, transport, self._members, self._deciding.dropped, self._formats, now_ns
+            config,
+            outbox,
+            transport,
+            self._members,
+            self._deciding.dropped,
+            self._formats,
+            lambda: self._state.index,
+            now_ns,
         )
         self._touched: set[str] = set()
         self._requests = Requests()
@@ -324,7 +333,7 @@ class RobotRuntime:
         if notice is not None and notice is self._sender.notice:
             # Other work goes on and on, and no append came: it has waited long enough.
             self._sender.send_notice()
-        self._sender.send()
+        self._sender.send(acks=True)
         if ticked:
             for feature in self._expiring:
                 if not feature.dormant:
@@ -440,13 +449,15 @@ class RobotRuntime:
             if not self._members.all_near:
                 self._raft.keep_apart()
             self._request_dispatcher.take_waiting(now_ns, outputs)
+        self._members.expire(now_ns)
+        self._sender.overlay.update(now_ns)
         self._present(now_ns)
         self._evidence.present(self._members.alive(now_ns), self._members.left)
         if not self._members.probing:
-            if (known_format := self._formats.message_due(now_ns)) is not None:
-                self._sender.offer(known_format)
+            if (known := self._formats.message_due(now_ns)) is not None:
+                self._sender.gossip_later(known)
             if self._formats.allows(FORMATS[NoEvidence]):
-                no_evidence = self._deciding.sight.message_due(now_ns)
+                no_evidence = self._deciding.sight.message_due(now_ns, self._sender.overlay.stretch)
                 if no_evidence is not None:
                     self._sender.offer(no_evidence)
             for feature in self._on_ticks:
@@ -458,16 +469,14 @@ class RobotRuntime:
                     self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 
     def _present(self, now_ns: int) -> None:
-        """Say to all that this robot lives, where it is time."""
+        """Send the heartbeat, if it is due."""
         if now_ns < self._members.presence_due_ns:
             return
         standing = self._agreed.standing_hash
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         presence = self._members.presence_due(now_ns, standing, pressure)
         if presence is not None:
-            # A probe is for namesakes only. To the others it would be a later boot of the robot
-            # that bears the name, and they would take no more of its frames.
-            self._sender.offer(presence, (self._config.robot,) if presence.probing else ())
+            self._sender.heartbeat(presence)
 
     # -- take in ------------------------------------------------------------------------------
 

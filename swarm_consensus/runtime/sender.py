@@ -3,22 +3,30 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Callable
 
 from swarm_consensus.protocols.raft import AppendEntries, Heartbeat, Send
+from swarm_consensus.protocols.values import replace
+from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.coalescing import coalescing_key
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.formats import Formats, KnownFormat
-from swarm_consensus.runtime.peer_tracker import PeerTracker
+from swarm_consensus.runtime.overlay import Overlay, Reachability
+from swarm_consensus.runtime.peer_tracker import PeerTracker, Presence
 from swarm_consensus.runtime.ports import Transport
 from swarm_consensus.runtime.wire import FORMATS, MESSAGES, traffic_class
 from swarm_consensus.transport.budget import Budget
 from swarm_consensus.transport.compression import Compressor
-from swarm_consensus.transport.frame import FrameCounters, TrafficClass
-from swarm_consensus.transport.outbox import ClassTraffic, EnqueueResult, Outbox
+from swarm_consensus.transport.frame import Frame, FrameCounters, TrafficClass
+from swarm_consensus.transport.links import Links
+from swarm_consensus.transport.outbox import DIRECT, ClassTraffic, EnqueueResult, Outbox
+from swarm_consensus.transport.radio import Radio
 from swarm_consensus.transport.signing import Signer
 
 # What is to leave before a new proposal may make this robot wait so long; else it is refused.
 DELAY_MAX_MS = 500
+# These are sent before their format is in force.
+_NEGOTIATION = (KnownFormat, Reachability)
 
 
 def open_outbox(
@@ -57,6 +65,7 @@ class Sender:
     :param peers: who is there.
     :param dropped: counts what could not be sent.
     :param formats: says what all robots know.
+    :param applied: returns the index up to which the log is applied.
     :ivar now_ns: the time for the byte budget.
     :ivar budgeted: there is a byte budget, so messages may have to wait.
     :ivar notice: what waits for more to go with it.
@@ -70,12 +79,28 @@ class Sender:
         peers: PeerTracker,
         dropped: Counter[str],
         formats: Formats,
+        applied: Callable[[], int],
         now_ns: int,
     ) -> None:
         self.now_ns = now_ns
         self._outbox = outbox
-        self._budget = outbox.budget
-        self.budgeted = outbox.budget is not None
+        outbox.route = self._route
+        self._config = config
+        self._own = (config.robot,)
+        self.overlay = Overlay(config, peers, outbox.framer.nonce)
+        self.links = Links(
+            outbox.framer,
+            MESSAGES,
+            frame_bytes_max=config.frame_bytes_max,
+            name_bytes=config.name_bytes,
+            applied=applied,
+            dropped=dropped,
+        )
+        rate = config.radio_bytes_per_second
+        self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listeners)
+        self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
+        self.budgeted = bool(self._budgets)
+        self._with_heartbeat: dict[type, object] = {}
         self._transport = transport
         self._others = len(config.robots) - 1
         self._has_guests = config.open_membership
@@ -89,7 +114,11 @@ class Sender:
     @property
     def due_ns(self) -> int | None:
         """Return when more of what waits may leave; None: nothing waits for time to pass."""
-        return self._outbox.due_ns
+        due_ns = self._outbox.due_ns
+        for other_ns in (self.links.due_ns(self.radio.held), self.radio.due_ns):
+            if other_ns is not None and (due_ns is None or other_ns < due_ns):
+                due_ns = other_ns
+        return due_ns
 
     def begin(self, now_ns: int) -> None:
         """Begin a step: let the time pass, and send what may leave by now."""
@@ -113,23 +142,68 @@ class Sender:
             it useless (coalescing.py).
         :param in_class: the traffic class, where it is not that of all messages of the type.
         """
-        if len(to) > 1 and self._are_all(to):
+        # A name probe is for all to hear, and a stranger may not know direct frames.
+        direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
+        if not direct and len(to) > 1 and self._are_all(to):
             # Their names would take more room than many a message.
             to = ()
         slot: object = key or None
-        if slot is None and self._budget is not None:
+        if slot is None and self.budgeted:
             slot = coalescing_key(message, to)
         if in_class is None:
             in_class = traffic_class(message)
         format_ = FORMATS.get(type(message), 1)
-        if format_ == 1 or isinstance(message, KnownFormat) or self._formats.allows(format_):
-            outcome = self._outbox.offer(message, to, in_class, slot, format_)
+        if format_ == 1 or isinstance(message, _NEGOTIATION) or self._formats.allows(format_):
+            outcome = self._outbox.offer(message, to, in_class, slot, DIRECT if direct else format_)
         else:
             outcome = EnqueueResult.TOO_NEW
         if not outcome.taken:
             # The protocols send again what was not heard; people find the count in diagnostics.
             self._dropped[f'NOT_SENT_{outcome.name}'] += 1
         return outcome
+
+    def gossip(self, message: object, key: str = '') -> None:
+        """Queue a message that robots pass on or compare, for the neighbours (overlay.py)."""
+        self._with_heartbeat.pop(type(message), None)
+        self.offer(message, self.overlay.audience, key)
+
+    def gossip_later(self, message: object, key: str = '') -> None:
+        """Like `gossip`, but in a large swarm the newest of a type leaves with the heartbeat."""
+        if self.overlay.audience:
+            self._with_heartbeat[type(message)] = message
+        else:
+            self.offer(message, (), key)
+
+    def heartbeat(self, presence: Presence) -> None:
+        """Queue the sign of life, and the messages that waited for it."""
+        waiting, self._with_heartbeat = self._with_heartbeat, {}
+        if presence.probing or not self._peers.direct:
+            # A probe is for namesakes only. To the others it would be a later boot of the robot
+            # that bears the name, and they would take no more of its frames.
+            self.offer(presence, self._own if presence.probing else ())
+            return
+        overlay = self.overlay
+        to_all, reachability = overlay.beat(self.now_ns)
+        if to_all or self._peers.must_broadcast:
+            self._peers.must_broadcast = False
+            self.offer(presence)
+        if overlay.ring:
+            self.offer(presence, overlay.audience or overlay.ring)
+        for message in filter(None, (reachability, *waiting.values())):
+            self.offer(message, overlay.audience, in_class=TrafficClass.ELECTION)
+
+    def _listeners(self) -> int:
+        return len(self._peers.alive(self.now_ns)) - 1
+
+    def _route(
+        self, of_class: TrafficClass, batch: bytes, to: str, receivers: tuple[str, ...]
+    ) -> list[Frame]:
+        if not receivers:
+            if len(batch) <= self.links.batch_bytes or not self._peers.direct:
+                return [self._outbox.framer.frame(of_class, to, batch)]
+            # Each robot loses other pieces, so a large batch for all goes to each on its own.
+            receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
+        return self.links.send(of_class, batch, receivers, self.now_ns)
 
     def _are_all(self, robots: tuple[str, ...]) -> bool:
         """Return whether these are all the others, or all that are there where guests may be."""
@@ -142,8 +216,11 @@ class Sender:
         """Queue a message of Raft; what tells of commits and nothing else waits for company."""
         message, notice = send.message, self.notice
         if isinstance(message, Heartbeat) and not message.round:
+            if self._peers.direct and send.to[0] not in self.links.voters:
+                self.offer(message, send.to)
+                return
             if notice is not None and notice.to != send.to:
-                self.offer(notice.message, notice.to)
+                self._offer_notice(notice)
             self.notice = send
             return
         if notice is not None and isinstance(message, AppendEntries):
@@ -156,24 +233,39 @@ class Sender:
         """Send what waited for more to go with it."""
         notice, self.notice = self.notice, None
         if notice is not None:
-            self.offer(notice.message, notice.to)
+            self._offer_notice(notice)
             self.send()
 
-    def send(self) -> None:
-        """Send everything that is queued, as far as the byte budget goes."""
-        frames = self._outbox.flush(self.now_ns)
+    def _offer_notice(self, notice: Send) -> None:
+        # With the log, it is resent to a voter whose link is lossy.
+        in_class = TrafficClass.LOG if self._peers.direct else None
+        self.offer(notice.message, notice.to, in_class=in_class)
+
+    def send(self, acks: bool = False) -> None:
+        """
+        Send everything that is queued, as far as the budgets allow.
+
+        :param acks: no other frames follow soon, so acknowledgements leave on their own.
+        """
+        now_ns, radio = self.now_ns, self.radio
+        released = radio.release([], now_ns) if radio.held else []
+        held = radio.held
+        frames = self._outbox.flush(now_ns, held)
+        frames += self.links.take(now_ns, held, acks and TrafficClass.ELECTION not in held)
         if frames:
-            self._transport.send(frames)
+            released += radio.release(frames, now_ns)
+        if released:
+            self._transport.send(released)
 
     # -- back-pressure --------------------------------------------------------------------------
 
     def waits(self, of_class: TrafficClass) -> bool:
         """Return whether something of a class was left when last all was sent that could be."""
-        return self._budget is not None and self._budget.waits(of_class)
+        return self.budgeted and any(each.waits(of_class) for each in self._budgets)
 
     def pressure(self, of_class: TrafficClass) -> float:
         """Return how hard it presses that a class gets too few bytes, 0.0 to 1.0."""
-        return self._outbox.pressure(of_class, self.now_ns)
+        return max((each.pressure(of_class, self.now_ns) for each in self._budgets), default=0.0)
 
     def pressures(self) -> tuple[float, ...]:
         """Return that of each class, in their order."""
@@ -181,26 +273,38 @@ class Sender:
 
     def room(self, of_class: TrafficClass) -> int | None:
         """Return how many bytes more of a class may leave at once; None: as many as there are."""
-        if self._budget is None:
+        if not self.budgeted:
             return None
-        return self._budget.room(of_class, self.now_ns) - self._waiting_bytes(of_class)
+        room = min(each.room(of_class, self.now_ns) for each in self._budgets)
+        return room - self._waiting_bytes(of_class)
 
     def _waiting_bytes(self, of_class: TrafficClass) -> int:
         """Return the bytes that leave before a message that is now offered to a class."""
-        return sum(self._outbox.waiting_bytes(each) for each in TrafficClass if each <= of_class)
+        return sum(
+            self._outbox.waiting_bytes(each) + self.radio.waiting_bytes(each) // (self._others or 1)
+            for each in TrafficClass
+            if each <= of_class
+        )
 
     def overloaded(self, of_class: TrafficClass) -> str:
         """Return why nobody should make more for a class to carry now; '' where it may."""
-        if self._budget is None:
+        if not self.budgeted:
             return ''
+        config = self._config
         waiting = self._waiting_bytes(of_class)
-        if waiting * 1000 <= self._budget.rate * DELAY_MAX_MS:
+        if waiting * 1000 <= config.rate_per_peer * DELAY_MAX_MS:
             return ''
+        budget = f'bytes_per_second {config.bytes_per_second}'
+        if config.rate_per_peer != config.bytes_per_second:
+            budget = f'radio_bytes_per_second {config.radio_bytes_per_second}'
         return (
             f'OVERLOADED: {waiting} bytes wait for the budget of this robot '
-            f'(bytes_per_second {self._budget.rate}); try again later'
+            f'({budget}); try again later'
         )
 
     def traffic(self) -> tuple[ClassTraffic, ...]:
         """Return what became of the messages of each class, in their order."""
-        return self._outbox.traffic(self.now_ns)
+        traffic = self._outbox.traffic(self.now_ns)
+        if self.radio.budget is None:
+            return traffic
+        return tuple(replace(each, pressure=self.pressure(each.traffic_class)) for each in traffic)

@@ -267,6 +267,8 @@ class SharedFeature(Feature):
             for send in effects.send:
                 if send.to:
                     self._sender.offer(send.message, (send.to,), in_class=TrafficClass.BULK)
+                elif isinstance(send.message, crdt.Digest):
+                    self._sender.gossip_later(send.message)
                 else:
                     self._sender.offer(send.message)
             if effects.changed:
@@ -316,6 +318,8 @@ class SharedFeature(Feature):
         retire_ns = self._config.shared_retire_ns
 
         def is_gone(robot: str) -> bool:
+            if self._sender.overlay.large and robot in self._members.alive(now_ns):
+                return False
             silence_ns, _ = self._members.silence(robot, now_ns)
             if robot not in self._config.robots:
                 # A guest that was never heard here, or is forgotten, or no guest at all.

@@ -216,6 +216,7 @@ class Sight:
         self._reasons: dict[str, tuple[str, int]] = {}
         # What this robot has told them of itself, and when.
         self._reason = ''
+        self._stretch = 1
         self._reason_ns = 0
         self._now_ns = 0
         # What was told to people, by what it is about.
@@ -333,16 +334,17 @@ class Sight:
         if robot not in self._alive:
             return 'not heard'
         reason, told_ns = self._reasons.get(robot, ('', 0))
-        return reason if self._now_ns - told_ns <= REASON_AGE_MAX_NS else ''
+        return reason if self._now_ns - told_ns <= REASON_AGE_MAX_NS * self._stretch else ''
 
     # -- what robots tell each other --------------------------------------------------------------
 
-    def message_due(self, now_ns: int) -> NoEvidence | None:
-        """Return what to tell the others of this robot now, if there is something."""
+    def message_due(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
+        """Return what to tell the others now, if anything; `stretch` as in `Overlay`."""
+        self._stretch = stretch
         reason = self.sees[:REASON_CHARACTERS_MAX] if is_blind(self.sees) else ''
         # A time that goes on is no news.
         same = _NUMBERS.sub('', reason) == _NUMBERS.sub('', self._reason)
-        if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS):
+        if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS * stretch):
             return None
         self._reason, self._reason_ns = reason, now_ns
         return NoEvidence(reason)

@@ -7,7 +7,7 @@ may be slow; until it is there, the robot does not say that it is at rest.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from swarm_consensus.decision.replicated import EXPIRED
@@ -18,6 +18,7 @@ from swarm_consensus.decision.stop_releases import (
     StopReleases,
 )
 from swarm_consensus.decision.types import Status
+from swarm_consensus.protocols.gossip.swim.messages import Ping
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
 from swarm_consensus.protocols.stop import (
     HELD,
@@ -33,6 +34,7 @@ from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import NEVER, Feature
 from swarm_consensus.runtime.proposals import OperationKind
+from swarm_consensus.runtime.reach import NUMBER_BASE
 from swarm_consensus.runtime.stop_events import (
     ButtonUpdate,
     GateUpdate,
@@ -44,6 +46,7 @@ from swarm_consensus.runtime.stop_events import (
     StopResponse,
 )
 from swarm_consensus.runtime.stop_records import kept_stops, stops_record
+from swarm_consensus.runtime.stop_routes import StopRoutes
 from swarm_consensus.runtime.wire import FORMATS
 from swarm_consensus.storage import StorageFull
 from swarm_consensus.transport.guard import Receipt
@@ -55,6 +58,8 @@ ASK_NS = SECOND // 5
 REPEAT_NS_MAX = SECOND
 LISTEN_NS = 3 * SECOND
 GATE_NS = SECOND // 2
+# After so long without the leader, a robot in a large swarm pings the voters, at this interval.
+PING_AFTER_NS, PING_NS = SECOND // 4, SECOND // 10
 # Ids of requests that are remembered.
 REQUESTS_MAX = 256
 
@@ -125,6 +130,8 @@ class StopFeature(Feature):
         self._released = 0
         self._told: StopNotification | None = None
         self._disk_full = False
+        self._routes = StopRoutes(config.robot)
+        self._ping_ns = 0
 
     # -- people and the gate ----------------------------------------------------------------------
 
@@ -219,6 +226,8 @@ class StopFeature(Feature):
         if not self._config.open_membership:
             return ()
         heard = {robot for robot, _, _ in self._peers.heard_since(-1)} - self._peers.left
+        if self._peers.direct:
+            heard |= self._peers.certain | self._peers.suspects
         return (heard | {self._config.robot}) - set(self._members)
 
     @property
@@ -257,7 +266,10 @@ class StopFeature(Feature):
         """Take in what another robot says of stops."""
         self._catch_up(now_ns)
         known = self.fleet.stops
-        self.fleet.receive(message, self._members)
+        news = message.news if isinstance(message, HoldNews) else message
+        members = self._members
+        self._routes.heard(receipt.sender, news, receipt.direct, members)
+        self.fleet.receive(message, members)
         for stop in self.fleet.stops if self.fleet.unkept else ():
             if stop not in known:
                 outputs.append(Notice(f'this robot stops: {stop.name}', warning=True))
@@ -294,9 +306,14 @@ class StopFeature(Feature):
             self._look_at_majority(now_ns)
 
     def _look_at_majority(self, now_ns: int) -> None:
-        silence = self._majority_silence_ns(now_ns) // self._config.tick_ns
+        silence_ns = self._majority_silence_ns(now_ns)
         voters = self._raft.status().membership.voters
-        self.fleet.look_at_majority(silence, self._shared, voters)
+        self.fleet.look_at_majority(silence_ns // self._config.tick_ns, self._shared, voters)
+        if silence_ns > PING_AFTER_NS and self._sender.overlay.large and now_ns >= self._ping_ns:
+            # Otherwise the whole fleet would halt during each election.
+            self._ping_ns = now_ns + (PING_NS if silence_ns < LISTEN_NS else GATE_NS)
+            if others := tuple(each for each in voters if each != self._config.robot):
+                self._sender.offer(Ping(NUMBER_BASE), others)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Take over releases, tell the others what is new, and keep it."""
@@ -319,9 +336,22 @@ class StopFeature(Feature):
                 self._keep(outputs)
             news = fleet.take_news(ticked)
             if news is not None:
-                holds_known = self._state.format >= FORMATS[HoldNews]
-                self._sender.offer(fleet.with_holds(news) if holds_known else news)
+                self._send(news)
         self._tell(outputs)
+
+    def _send(self, news: StopNews) -> None:
+        parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
+        if neighbours := self._sender.overlay.audience:
+            parts = self._routes.split(
+                news,
+                neighbours,
+                self._raft.membership.voters,
+                asking=self.fleet.asking,
+                leader=self._raft.leader if self._raft.has_quorum else '',
+            )
+        holds_known = self._state.format >= FORMATS[HoldNews]
+        for part, to in parts:
+            self._sender.offer(self.fleet.with_holds(part) if holds_known else part, to)
 
     def _keep(self, outputs: list[Output]) -> None:
         try:

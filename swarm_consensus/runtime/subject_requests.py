@@ -203,6 +203,9 @@ class SubjectRequests(Feature):
         for decision in decisions:
             outputs.append(DecisionMade(decision))
             self._requests.decided(decision, outputs)
+        if self._deciding.partial and not self._raft.has_quorum:
+            answers = self._deciding.without_quorum('no leader with a quorum is heard', now_ns)
+            outputs += map(DecisionMade, answers)
         waited_for = self._requests.waited_for()
         if waited_for:
             has_quorum = self._raft.status().has_quorum

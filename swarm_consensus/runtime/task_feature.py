@@ -27,6 +27,7 @@ from swarm_consensus.protocols.allocation import (
     Task,
     Worker,
 )
+from swarm_consensus.protocols.allocation.messages import Bids, BidsHash
 from swarm_consensus.protocols.tasks import AddTaskWithData, TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
@@ -344,12 +345,22 @@ class TaskFeature(Feature):
             self._reports.look_at_settings(outputs)
         self._bid(now_ns, outputs)
         for send in self.bidder.take_sends():
-            self._sender.offer(send.message, send.to)
+            self._send(send.message, send.to)
         free = not self._work.held and not self._duty.leaving and not self._searches.busy
         worker = self._worker if free else None
         if now_ns < self._duty.until_ns - self._settings.stop_ns:
             self._late.claim(now_ns)
         self._claims.step(worker, self._duty.until_ns, self._task_clock_s(now_ns), now_ns)
+
+    def _send(self, message: Message, to: tuple[str, ...]) -> None:
+        """Send this robot's bids to all; hashes and the bids of others are gossip."""
+        own = self._config.robot
+        if isinstance(message, BidsHash):
+            self._sender.gossip_later(message)
+        elif not to and isinstance(message, Bids) and message.statements[0].robot != own:
+            self._sender.gossip(message)
+        else:
+            self._sender.offer(message, to)
 
     def _tell_handed_back(self, now_ns: int, outputs: list[Output]) -> None:
         if self._departing_ns is None or self._handed_back:

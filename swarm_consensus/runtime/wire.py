@@ -6,7 +6,7 @@ MESSAGE_TYPES of protocols/fusion; 38: why a robot has none. 48..63: membership,
 SWIM in the order of its MESSAGE_TYPES; 59: formats; 60: different files. 64..79: agreement, in the
 order of its MESSAGE_TYPES, then accusations. 80: stops. 88..90: copies of streams. 96..103: shared
 state, in the order of its MESSAGE_TYPES. 104..111: models. 112..119: allocation, and from 120 on
-memories, each in the order of its MESSAGE_TYPES.
+memories, each in the order of its MESSAGE_TYPES. 61: reachability. 84..86: direct links.
 """
 
 from __future__ import annotations
@@ -43,10 +43,12 @@ from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest
 from swarm_consensus.runtime.model_messages import MODEL_MESSAGES
+from swarm_consensus.runtime.overlay import Reachability
 from swarm_consensus.runtime.peer_tracker import NameInUse, Presence
 from swarm_consensus.runtime.sight import NoEvidence
 from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.transport.frame import DIRECT_FORMAT, TrafficClass
+from swarm_consensus.transport.links import LINK_MESSAGES
 
 RAFT_KINDS_FROM = 1
 CONTRIBUTION_KIND = 32
@@ -59,10 +61,12 @@ HANDOVER_REPLY_KIND = 51
 SWIM_KINDS_FROM = 52
 KNOWN_FORMAT_KIND = 59
 NOT_NAMED_KIND = 60
+REACHABILITY_KIND = 61
 AGREEMENT_KINDS_FROM = 64
 ACCUSATION_KIND = 79
 STOP_NEWS_KIND = 80
 HOLD_NEWS_KIND = 81
+LINK_KINDS_FROM = 84
 STREAM_KINDS_FROM = 88
 SHARED_KINDS_FROM = 96
 MODEL_KINDS_FROM = 104
@@ -81,10 +85,12 @@ MESSAGE_KINDS: dict[int, type[Any]] = {
     **dict(enumerate(swim.MESSAGE_TYPES, start=SWIM_KINDS_FROM)),
     KNOWN_FORMAT_KIND: KnownFormat,
     NOT_NAMED_KIND: NotNamed,
+    REACHABILITY_KIND: Reachability,
     **dict(enumerate(agreement.MESSAGE_TYPES, start=AGREEMENT_KINDS_FROM)),
     ACCUSATION_KIND: Accusation,
     STOP_NEWS_KIND: StopNews,
     HOLD_NEWS_KIND: HoldNews,
+    **dict(enumerate(LINK_MESSAGES, start=LINK_KINDS_FROM)),
     **dict(enumerate(event_log.MESSAGE_TYPES, start=STREAM_KINDS_FROM)),
     **dict(enumerate(crdt.MESSAGE_TYPES, start=SHARED_KINDS_FROM)),
     **dict(enumerate(MODEL_MESSAGES, start=MODEL_KINDS_FROM)),
@@ -112,7 +118,8 @@ RECORD_KINDS: dict[int, type[Any]] = {
 }
 
 # Messages, commands and records that came after the first release, with the format that brought
-# them. Each is used only while that is in force, but for the message that says what a robot knows.
+# them. Each is used only while that is in force, except KnownFormat and the messages of direct
+# links, which have their own negotiation (peer_tracker.py).
 FORMATS: dict[type[Any], int] = {
     KnownFormat: 2,
     NoEvidence: 2,
@@ -120,6 +127,7 @@ FORMATS: dict[type[Any], int] = {
     NotNamed: 6,
     StopNews: 7,
     HoldNews: 13,
+    **dict.fromkeys((Reachability, *LINK_MESSAGES), DIRECT_FORMAT),
     TaskWithDataCommand: TASK_DATA_FORMAT,
     ObjectTaskCommand: TASK_OBJECTS_FORMAT,
     **dict.fromkeys(recall.MESSAGE_TYPES, 11),
@@ -160,7 +168,7 @@ _BELIEF = {Contribution, *fusion.MESSAGE_TYPES, crdt.Delta, crdt.Digest}
 _BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
 _URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK
-_URGENT |= {KnownFormat, NotNamed, StopNews, HoldNews}
+_URGENT |= {KnownFormat, NotNamed, Reachability, StopNews, HoldNews}
 # Of two classes the later one holds; what stands in none travels with the log.
 _CLASSES: dict[type, TrafficClass] = {
     **dict.fromkeys(_BELIEF, TrafficClass.BELIEF),

@@ -111,6 +111,10 @@ class TokenBucket:
             raise ValueError(f'{amount} bytes of {self.level(now_ns)}')
         self._level -= amount * _SECOND
 
+    def owe(self, amount: int) -> None:
+        """Take bytes out that have yet to come in."""
+        self._level -= amount * _SECOND
+
     def wait_ns(self, amount: int, now_ns: int, growing: int = 0) -> int:
         """
         Return how long it takes until so many bytes are in it, were there no `burst`.
@@ -144,6 +148,7 @@ class Budget:
                 f'at least {RATE_MIN}, and the burst at least the rate'
             )
         self.rate = rate
+        self.burst = burst
         self.frame_bytes = max(FRAME_BYTES_MIN, rate // _FRAME)
         self._bucket = TokenBucket(rate, burst, now_ns)
         kept = {
@@ -184,6 +189,10 @@ class Budget:
         """Take note that a frame leaves which takes so much."""
         self._bucket.take(cost, now_ns)
         self._served_ns[traffic_class] = now_ns
+
+    def owe(self, cost: int) -> None:
+        """Charge the part of a frame that exceeds the burst; later frames wait for it."""
+        self._bucket.owe(cost)
 
     def leave_waiting(self, waiting: Iterable[TrafficClass], now_ns: int) -> None:
         """Take note of the classes that have to wait for bytes, and that the others have not."""

@@ -15,6 +15,9 @@ VERSION = 1
 FORMAT_MARK = '@'
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
 DIRECT_MARK = '>'
+DIRECT_FORMAT = 14
+# Set in the nonce of a robot that knows direct frames. Older releases draw 63 bits.
+DIRECT_BIT = 1 << 63
 # Of a batch of the class AGREEMENT: two such frames of one robot that contradict each other are
 # shown to the others as a proof, which has to fit into one frame of another class.
 AGREEMENT_BYTES_MAX = 20_000

@@ -14,11 +14,12 @@ from collections.abc import Iterable
 from enum import Enum
 from typing import Generic
 
-from swarm_consensus.protocols.values import value
+from swarm_consensus.protocols.values import replace, value
 from swarm_consensus.transport.codec import Codec, MessageT
 from swarm_consensus.transport.compression import MARK, Expander
 from swarm_consensus.transport.errors import MalformedError, OversizeError
 from swarm_consensus.transport.frame import (
+    DIRECT_MARK,
     FORMAT_MARK,
     VERSION,
     Frame,
@@ -27,7 +28,7 @@ from swarm_consensus.transport.frame import (
     TrafficClass,
     batch_bytes_max,
 )
-from swarm_consensus.transport.signing import Verifier
+from swarm_consensus.transport.signing import SIGNATURE_BYTES, Verifier
 from swarm_consensus.transport.window import ReplayWindow
 
 _CLASSES = len(TrafficClass)
@@ -80,6 +81,7 @@ class Receipt(Generic[MessageT]):
     :param vouched: False where the frame is for another robot, and not even its header may be
         believed, because nobody has looked whether its sender has signed it.
     :param incarnation: of the boot that sent it; 0 unless accepted.
+    :param direct: it came as one direct frame.
     """
 
     verdict: Verdict
@@ -91,6 +93,7 @@ class Receipt(Generic[MessageT]):
     frame: Frame | None = None
     vouched: bool = True
     incarnation: int = 0
+    direct: bool = False
 
 
 class _Peer:
@@ -138,6 +141,7 @@ class Guard(Generic[MessageT]):
     ) -> None:
         self.counters = counters
         self._for_us = {robot, *(f'{FORMAT_MARK}{each}' for each in range(2, format_max + 1))}
+        self._for_us.add(DIRECT_MARK + robot)
         self._guests_max = guests_max
         self._robot = robot
         self._nonce = nonce
@@ -214,6 +218,24 @@ class Guard(Generic[MessageT]):
             return self._drop(Verdict.MALFORMED, str(error))
         return self._accept(peer, header, messages, witness)
 
+    def assembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
+        """
+        Check a batch that came in pieces (`Framer.whole`).
+
+        :param header: of an accepted frame that carried one of them.
+        :raises MalformedError: the batch or its signature is invalid.
+        """
+        batch, witness = whole, None
+        if self._verifier is not None:
+            batch = whole[:-SIGNATURE_BYTES]
+            witness = Frame(replace(header, to='', sequence=0), batch, whole[-SIGNATURE_BYTES:])
+            if not self._verifier.signed(*witness):
+                raise MalformedError('the signature of a batch in pieces is invalid')
+        messages = self._decode(header, batch)
+        return Receipt(
+            _ACCEPTED, header.sender, messages, _SAME, frame=witness, incarnation=header.incarnation
+        )
+
     def _decode(self, header: FrameHeader, batch: bytes) -> tuple[MessageT, ...]:
         if batch[:1] == _MARK:
             if header.traffic_class == TrafficClass.AGREEMENT:
@@ -270,6 +292,7 @@ class Guard(Generic[MessageT]):
             contact,
             frame=witness,
             incarnation=header.incarnation,
+            direct=header.to[:1] == DIRECT_MARK,
         )
 
     def _overheard(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:

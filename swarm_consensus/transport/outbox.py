@@ -2,9 +2,9 @@
 From single messages to few frames.
 
 A message is encoded when it is queued, so that its producer learns at once if no frame could
-carry it. DDS hands a frame to every robot that listens, so a message for several robots leaves
-once, with its receivers beside it, and messages for different robots share a frame; only where a
-whole frame is for one robot does the header say so, and the others drop it unread.
+carry it. Direct messages for the same receivers share a batch, which links.py sends to each of
+them. Any other frame reaches every robot: a message in it names its receivers, and the header names
+the receiver if there is only one, so that the others drop the frame unread.
 
 Frames are made in the order of the traffic classes, one after another and as late as possible: what
 the byte budget (budget.py) does not let leave waits in its class, where a newer message may take
@@ -14,7 +14,7 @@ that follow within a moment go together.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import Generic
@@ -25,14 +25,13 @@ from swarm_consensus.transport.codec import Codec, MessageT, array_header
 from swarm_consensus.transport.compression import Compressor
 from swarm_consensus.transport.frame import (
     FORMAT_MARK,
-    VERSION,
     Frame,
     FrameCounters,
-    FrameHeader,
     TrafficClass,
     batch_bytes_max,
 )
-from swarm_consensus.transport.signing import SIGNATURE_BYTES, Signer
+from swarm_consensus.transport.framer import Framer
+from swarm_consensus.transport.signing import Signer
 
 HEADER_BYTES = len(array_header(16))  # of a batch, at most
 # What may wait in a class, as the time in which a budget would carry it: what is older is not news.
@@ -40,6 +39,10 @@ QUEUE_SECONDS = 2
 _NEVER = 2**62
 # Batches are made so many times larger, at most, where they shrink that much.
 SHRINK_MAX = 8
+# In place of the format of a message: it travels in direct frames, where all formats may mix.
+DIRECT = -1
+# Makes frames of (class, batch, `to` of the header, receivers if the batch is direct).
+Route = Callable[[TrafficClass, bytes, str, tuple[str, ...]], list[Frame]]
 
 
 class EnqueueResult(Enum):
@@ -120,6 +123,7 @@ class _Pack:
 
     :param to: the only robot that all of it is for, or its format; '' where it is for several.
     :param size: bytes of the parts.
+    :param receivers: of a direct batch.
     :param batch: made of them, as it goes on the wire; empty until it is made.
     """
 
@@ -127,6 +131,7 @@ class _Pack:
     parts: list[bytes]
     to: str
     size: int
+    receivers: tuple[str, ...] = ()
     batch: bytes = b''
 
 
@@ -148,6 +153,7 @@ class Outbox(Generic[MessageT]):
     :param budget: None: everything leaves at once.
     :param compressor: None: batches leave as they are.
     :param linger_ns: by class, how long after a frame the next one waits for company.
+    :ivar route: makes the frames of a batch; by default a single one.
     """
 
     def __init__(
@@ -170,12 +176,9 @@ class Outbox(Generic[MessageT]):
         self.counters = counters
         self.classes = {traffic_class: ClassCounters() for traffic_class in TrafficClass}
         self.budget = budget
-        self._robot = robot
-        self._swarm = swarm
-        self._incarnation = incarnation
-        self._nonce = nonce
+        self.framer = framer = Framer(robot, swarm, incarnation, nonce, signer, counters)
+        self.route: Route = lambda kind, batch, to, _: [framer.frame(kind, to, batch)]
         self._codec = codec
-        self._signer = signer
         self._compressor = compressor
         # Batches below this are not looked at.
         self._compress_min = _NEVER if compressor is None else compressor.bytes_min
@@ -200,7 +203,6 @@ class Outbox(Generic[MessageT]):
         self._queues: dict[TrafficClass, dict[object, _Waiting]] = {c: {} for c in TrafficClass}
         self._waiting_bytes = dict.fromkeys(TrafficClass, 0)
         self._waiting = 0
-        self._sequence = 0
         # When what waits is to be looked at again; None: nothing waits, or only for `flush`.
         self.due_ns: int | None = None
 
@@ -219,11 +221,11 @@ class Outbox(Generic[MessageT]):
         :param key: a later message with an equal key, in the same class and not yet sent, takes
             the place of this one (the newest belief about a subject is the one that counts).
         :param format_: that brought the kind of message; what is newer than the first has frames
-            of its own, which robots that do not know it leave alone.
+            of its own, which robots that do not know it leave alone. Or DIRECT.
         :returns: whether it will leave.
         :raises EncodeError: the message breaks the bounds that every robot checks.
         """
-        data = self._codec.encode(message, to)
+        data = self._codec.encode(message, () if format_ == DIRECT else to)
         count = self.classes[traffic_class]
         count.offered += 1
         if len(data) + HEADER_BYTES > self._bytes_max[traffic_class]:
@@ -289,40 +291,43 @@ class Outbox(Generic[MessageT]):
             for traffic_class, count in self.classes.items()
         )
 
-    def flush(self, now_ns: int = 0) -> list[Frame]:
+    def flush(self, now_ns: int = 0, held: Collection[TrafficClass] = ()) -> list[Frame]:
         """
         Return what may leave now, as frames in the order of their classes.
 
         What may not leave yet stays; `due_ns` says when to ask again.
 
         :param now_ns: used only where there is a budget, or a class lingers.
+        :param held: classes that have to wait.
         """
         # Asked several times in each step, and mostly for nothing.
         if not self._waiting:
             return []
         if self.budget is not None:
-            return self._flush_within(self.budget, now_ns)
+            return self._flush_within(self.budget, now_ns, held)
         frames: list[Frame] = []
         self.due_ns = None
         for traffic_class, queue in self._queues.items():
-            if queue and not self._lingers(traffic_class, now_ns):
+            if queue and traffic_class not in held and not self._lingers(traffic_class, now_ns):
                 room = self._together[traffic_class]
                 while queue:
                     pack = self._pack(traffic_class, room)
-                    frames.append(self._send(traffic_class, pack, now_ns))
+                    frames += self._send(traffic_class, pack, now_ns)
         return frames
 
-    def _flush_within(self, budget: Budget, now_ns: int) -> list[Frame]:
+    def _flush_within(
+        self, budget: Budget, now_ns: int, held: Collection[TrafficClass]
+    ) -> list[Frame]:
         """Return the frames that the budget lets leave."""
         frames: list[Frame] = []
         self.due_ns = None
         costs = {
             traffic_class: self._next_cost(traffic_class)
             for traffic_class, queue in self._queues.items()
-            if queue and not self._lingers(traffic_class, now_ns)
+            if queue and traffic_class not in held and not self._lingers(traffic_class, now_ns)
         }
         while (chosen := budget.choose(costs, now_ns)) is not None:
-            frames.append(self._send(chosen, self._ready.pop(chosen), now_ns))
+            frames += self._send(chosen, self._ready.pop(chosen), now_ns)
             budget.spend(chosen, costs[chosen], now_ns)
             if self._queues[chosen]:
                 costs[chosen] = self._next_cost(chosen)
@@ -339,10 +344,10 @@ class Outbox(Generic[MessageT]):
         if pack is None:
             pack = self._ready[traffic_class] = self._make_ready(traffic_class)
         return wire_bytes(
-            len(self._robot.encode()),
+            len(self.framer.robot.encode()),
             len(pack.to.encode()),
             len(pack.batch),
-            0 if self._signer is None else SIGNATURE_BYTES,
+            self.framer.signature_bytes,
         )
 
     def _make_ready(self, traffic_class: TrafficClass) -> _Pack:
@@ -396,10 +401,17 @@ class Outbox(Generic[MessageT]):
         parts: list[bytes] = []
         receivers: set[tuple[str, ...]] = set()
         size = format_ = 0
+        first: tuple[str, ...] = ()
         for slot, waiting in self._queues[traffic_class].items():
             format_ = format_ or waiting.format
             if waiting.format != format_:
                 continue
+            first = first or waiting.to
+            if format_ == DIRECT and waiting.to != first:
+                if set(first).isdisjoint(waiting.to):
+                    continue
+                # A receiver gets its messages in order.
+                break
             length = len(waiting.data)
             # The first one goes, whatever its size.
             if parts and (size + length > room or len(parts) == count_max):
@@ -410,10 +422,12 @@ class Outbox(Generic[MessageT]):
             receivers.add(waiting.to)
         only = receivers.pop() if len(receivers) == 1 else ()
         whom = only[0] if len(only) == 1 else ''
+        if format_ == DIRECT:
+            return _Pack(slots, parts, whom, size, only)
         return _Pack(slots, parts, whom if format_ == 1 else f'{FORMAT_MARK}{format_}', size)
 
-    def _send(self, traffic_class: TrafficClass, pack: _Pack, now_ns: int) -> Frame:
-        """Take what goes into a frame out of the queue, and make the frame of it."""
+    def _send(self, traffic_class: TrafficClass, pack: _Pack, now_ns: int) -> list[Frame]:
+        """Remove a pack from its queue, and return its frames."""
         queue = self._queues[traffic_class]
         for slot in pack.slots:
             del queue[slot]
@@ -425,23 +439,8 @@ class Outbox(Generic[MessageT]):
         batch = pack.batch or self._seal(traffic_class, pack)
         count = self.classes[traffic_class]
         count.plain_bytes += pack.size + len(array_header(sent))
-        self._sequence += 1
-        self.counters.sent += 1
-        self.counters.sent_bytes += len(batch)
         count.sent += sent
         count.waiting -= sent
         count.frames += 1
         count.bytes += len(batch)
-        header = FrameHeader(
-            version=VERSION,
-            traffic_class=traffic_class,
-            swarm=self._swarm,
-            sender=self._robot,
-            to=pack.to,
-            incarnation=self._incarnation,
-            nonce=self._nonce,
-            sequence=self._sequence,
-        )
-        if self._signer is None:
-            return Frame(header, batch)
-        return Frame(header, batch, self._signer.sign(header, batch))
+        return self.route(traffic_class, batch, pack.to, pack.receivers)

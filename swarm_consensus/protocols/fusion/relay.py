@@ -63,6 +63,8 @@ class Relay:
         another robot brings, and before any is passed on.
     :param wants: whether a topic of which nothing is held is of use here.
     :ivar dropped: counts what peers sent that no honest one sends.
+    :ivar for_voters: set where origins reach all robots and hellos go to a few. Nothing is pushed
+        then, repairs are addressed, and topics for which it returns True are not compared.
     """
 
     def __init__(
@@ -83,6 +85,7 @@ class Relay:
         )
         self.hello_ticks = config.hello_ticks
         self.dropped: Counter[str] = Counter()
+        self.for_voters: Callable[[str], bool] | None = None
         self._topics: OrderedDict[str, RelayTopic] = OrderedDict()
         self._pending: set[tuple[str, str]] = set()
         self._vectors: set[str] = set()
@@ -119,6 +122,14 @@ class Relay:
         """Return the digest of what is held about a topic; 0 for nothing."""
         found = self._topics.get(topic)
         return 0 if found is None else found.digest
+
+    def vector(self, topic: str) -> Vector:
+        """Return the versions that are known of a topic; its receiver sends what is newer."""
+        known = self._topics[topic].known if topic in self._topics else {}
+        return Vector(topic, tuple((origin, *known[origin].version) for origin in sorted(known)))
+
+    def _compared(self, topic: str) -> bool:
+        return self.for_voters is None or not self.for_voters(topic)
 
     def reachable(self) -> frozenset[str]:
         """Return the robots of which signs of life come, directly or through others."""
@@ -222,7 +233,7 @@ class Relay:
         self._present |= {origin}
         known = self._keep(item, life)
         known.vouched = origin != sender
-        if known.item is not None:
+        if known.item is not None and self.for_voters is None:
             others = (n for n in self.neighbours.deaf_to(sender) if n != origin)
             self._needs(item.topic, origin, known, others)
 
@@ -289,7 +300,7 @@ class Relay:
 
     def _heard_again(self, topic: str, known: Known, origin: str, speaker: str) -> None:
         """Take note that somebody in reach has said an item, so those around it have heard it."""
-        if known.needy:
+        if known.needy and self.for_voters is None:
             known.needy.difference_update(self.neighbours.hearing(speaker))
             if not known.needy:
                 self._satisfied(topic, origin, known)
@@ -326,7 +337,7 @@ class Relay:
     def _compare(self, sender: str, vector: Vector) -> None:
         found = self._topics.get(vector.topic)
         if found is None:
-            if vector.entries and self._wants(vector.topic):
+            if vector.entries and self._wants(vector.topic) and self._compared(vector.topic):
                 self._want_vector(vector.topic)
             return
         theirs = {origin: (incarnation, seq) for origin, incarnation, seq in vector.entries}
@@ -346,7 +357,7 @@ class Relay:
             # Somebody else has said what this robot would say.
             found.vector_due = -1
             self._vectors.discard(vector.topic)
-        elif self._lacks(found, theirs):
+        elif self._lacks(found, theirs) and self._compared(vector.topic):
             self._want_vector(vector.topic)
 
     def _lacks(self, found: RelayTopic, theirs: dict[str, Version]) -> bool:
@@ -389,6 +400,7 @@ class Relay:
         """Send the items that are due, as many as fit into one message; the rest waits a tick."""
         room = self._config.batch_bytes_max
         batch: list[Item] = []
+        needy: set[str] = set()
         due = [
             (known.due, topic, origin, known)
             for topic, origin in self._pending
@@ -408,10 +420,12 @@ class Relay:
                 break
             room -= size
             batch.append(item)
+            needy |= known.needy
             known.relayed = self._now
             self._satisfied(topic, origin, known)
         if batch:
-            self._out.append(Send(Items(tuple(batch))))
+            to = () if self.for_voters is None else tuple(sorted(needy))
+            self._out.append(Send(Items(tuple(batch)), to=to))
 
     def _aged(self, known: Known) -> Item:
         """Return an item with the time that it has spent here; in whole ticks, rounded up."""
@@ -429,8 +443,7 @@ class Relay:
         found.vector_due = -1
         found.vector_sent = self._now
         self._vectors.discard(topic)
-        entries = tuple((origin, *known.version) for origin, known in sorted(found.known.items()))
-        self._out.append(Send(Vector(topic, entries), f'vector {topic}'))
+        self._out.append(Send(self.vector(topic), f'vector {topic}'))
         if not found.known:
             del self._topics[topic]
 
@@ -443,7 +456,7 @@ class Relay:
             beat=self._beat,
             heard=self.neighbours.mask(),
             digests=self._digests(),
-            signs=self.neighbours.signs_to_tell(self._now),
+            signs=() if self.for_voters else self.neighbours.signs_to_tell(self._now),
         )
         self._out.append(Send(hello, 'hello'))
         ticks = self.hello_ticks if self._live else max(self.hello_ticks, self._config.idle_ticks)
@@ -451,7 +464,7 @@ class Relay:
 
     def _digests(self) -> tuple[tuple[str, int], ...]:
         """Return the digests of some topics, of the next ones each time."""
-        names = sorted(name for name, each in self._topics.items() if each.live)
+        names = sorted(n for n, each in self._topics.items() if each.live and self._compared(n))
         if len(names) > DIGESTS_MAX:
             first = next((n for n, name in enumerate(names) if name > self._next_topic), 0)
             names = (names[first:] + names[:first])[:DIGESTS_MAX]

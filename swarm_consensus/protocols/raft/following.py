@@ -15,6 +15,7 @@ from swarm_consensus.protocols.raft.config import NUMBER_MAX, RaftConfig
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.election import Election
 from swarm_consensus.protocols.raft.entry import EntryKind, Membership, Restored
+from swarm_consensus.protocols.raft.learners import ACK_APPENDS
 from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
@@ -36,6 +37,9 @@ class Following(Election):
     :ivar _leader_commit: commit index that the leader of the term told.
     :ivar _ack: an acknowledgement of `_matched` is due.
     :ivar _pong: heartbeat round to be answered; 0 for none.
+    :ivar _direct: learners are served as learners.py describes.
+    :ivar _unacked: appends since the last acknowledgement.
+    :ivar _gap_at: a learner should have this entry; if it does not, it tells the leader.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -43,6 +47,8 @@ class Following(Election):
         self._leader_commit = 0
         self._ack = False
         self._pong = 0
+        self._direct = False
+        self._unacked = self._gap_at = 0
         super().__init__(config, restored, random)
 
     def _make_handlers(self) -> dict[type[Message], Callable[[Any], None]]:
@@ -54,16 +60,17 @@ class Following(Election):
     def _on_new_term(self) -> None:
         self._matched = self._leader_commit = 0
         self._ack = False
-        self._pong = 0
+        self._pong = self._gap_at = 0
         super()._on_new_term()
 
     def _flush_follower(self) -> None:
         """Answer the leader, once for all that came."""
         if self._ack:
             self._ack = False
+            self._unacked = 0
             reply = AppendReply(self._term, self._robot, False, self._matched, lost=self._lost)
             self._send_after.append(Send((self._leader,), reply))
-        if self._pong:
+        if self._pong or self._gap_at > self._matched:
             pong = HeartbeatReply(
                 self._term,
                 self._robot,
@@ -72,7 +79,7 @@ class Following(Election):
                 self._config.priority,
                 self._lost,
             )
-            self._pong = 0
+            self._pong = self._gap_at = self._unacked = 0
             self._send_after.append(Send((self._leader,), pong))
 
     def _sign_of_life(self) -> Send | None:
@@ -155,9 +162,13 @@ class Following(Election):
             first = log.merge(entries)
             if memberships is not None or 0 < first <= self._memberships.latest_index:
                 self._merge_memberships(first, memberships or {})
+        # The leader does not wait for a learner that keeps up with the committed entries.
+        in_step = self._direct and 0 < self._matched == prev < index == message.commit
+        self._unacked += 1
+        if not in_step or self._is_voter or self._unacked >= ACK_APPENDS:
+            self._ack = True
         if index > self._matched:
             self._matched = index
-        self._ack = True
         if message.commit > self._leader_commit:
             self._leader_commit = message.commit
         self._follow_commit()
@@ -193,6 +204,9 @@ class Following(Election):
             return
         if not self._follow(message.term, message.leader, 0):
             return
+        if self._direct and message.commit > self._matched > 0 and not self._is_voter:
+            self._gap_at = message.commit
+            self._dirty = True
         if message.round > self._pong:
             self._pong = message.round
             self._dirty = True

@@ -42,6 +42,8 @@ class Progress:
     :ivar sent_commit: commit index last sent.
     :ivar priority: its rank, as it last said.
     :ivar heard: tick when it was last heard.
+    :ivar sent_at: tick of the last append, or of the last heartbeat to a learner.
+    :ivar answered_at: tick when it last answered a heartbeat round.
     :ivar steady_since: tick since when it is heard without a gap, as far as anybody looked.
     :ivar lost: HardState.lost as it last said; where it is not '', it counts for nothing.
     :ivar lost_round: heartbeat round that was the latest when it said so.
@@ -53,6 +55,7 @@ class Progress:
     """
 
     __slots__ = (
+        'answered_at',
         'flow',
         'heard',
         'inflight',
@@ -69,6 +72,7 @@ class Progress:
         'resent',
         'robot',
         'round',
+        'sent_at',
         'sent_commit',
         'steady_since',
     )
@@ -84,7 +88,7 @@ class Progress:
         self.resent = 0
         self.sent_commit = 0
         self.priority = 0
-        self.heard = now
+        self.heard = self.sent_at = self.answered_at = now
         self.steady_since = now
         self.lost = ''
         self.lost_round = 0

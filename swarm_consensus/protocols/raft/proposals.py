@@ -192,7 +192,8 @@ class Proposals(Reads):
         if due:
             self._held = list(filter(self._is_under_way, self._held))
         if self._forwarded and self._leader and not self._paused:
-            self._hold_unanswered()
+            if not self.in_transit(self._leader, False):
+                self._hold_unanswered()
         if self._held and self._leader:
             # It may be heard again.
             self._dirty = True
@@ -364,6 +365,7 @@ class Proposals(Reads):
         if self._role is not _LEADER:
             self._answer(origin, self._term, list(ids), [], Refusal.NOT_LEADER)
             return
+        self._hurry(origin)
         accepted: dict[int, tuple[list[str], list[int]]] = {}
         refused: dict[Refusal, list[str]] = {}
         for request_id, data in zip(ids, message.data, strict=True):

@@ -71,7 +71,7 @@ class Raft(Outsiders):
         Every tick must be given nonetheless; this says how many may be given at once.
         """
         waits = self._proposals or self._reads or self._changes or self._pieces_due
-        if self._dirty or waits or self._founding:
+        if self._dirty or waits or self._founding or self._learners.waiting:
             return 1
         due = self._beat_at if self._role is _LEADER else self._timer + self._timeout
         if self._target:
@@ -199,6 +199,14 @@ class Raft(Outsiders):
         """
         if (appends, pieces) != (self._paused, self._pieces_paused):
             self._pause(appends, pieces)
+
+    def set_direct(self, direct: bool) -> None:
+        """Say whether each receiver of a message costs a packet; see learners.py."""
+        if direct != self._direct:
+            self._direct = direct
+            if self._role is _LEADER:
+                self._follow_all()
+                self._flush = self._dirty = True
 
     def persisted(self, index: int, term: int) -> None:
         """

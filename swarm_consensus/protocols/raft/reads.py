@@ -231,6 +231,7 @@ class Reads(Transfer):
             self._drop(Drop.UNASKED)
         elif message.number > self._reads_remote.get(message.origin, 0):
             self._reads_remote[message.origin] = message.number
+            self._hurry(message.origin)
             self._dirty = True
 
     # -- at a follower --------------------------------------------------------------------------

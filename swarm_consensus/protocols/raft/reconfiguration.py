@@ -232,8 +232,8 @@ class Changes(Proposals):
 
     def _unfit(self, voters: tuple[str, ...]) -> str:
         """Return why these voters could not commit anything now, for people; '' where they can."""
-        since = self._now - self._config.election_ticks
-        live = {p.robot for p in self._followers if p.heard > since and not p.lost}
+        present = [p for p in self._followers if self._now - p.heard < self._patience(p)]
+        live = {p.robot for p in present if not p.lost}
         live.add(self._robot)
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):

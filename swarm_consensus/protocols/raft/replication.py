@@ -8,7 +8,7 @@ index that moved goes out with the entries, or at once by a heartbeat that wants
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from random import Random
 from typing import Any
 
@@ -24,6 +24,7 @@ from swarm_consensus.protocols.raft.config import (
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Restored
 from swarm_consensus.protocols.raft.following import Following
+from swarm_consensus.protocols.raft.learners import PATIENCE, Learners
 from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
@@ -62,6 +63,9 @@ class Replication(Following):
     :ivar _flush: entries, probes or a commit index wait to be sent.
     :ivar _paused: appends that were made have not left this robot yet; `_pieces_paused`: pieces of
         a snapshot have not.
+    :ivar in_transit: set by the caller; whether its link to a robot is still delivering appends,
+        or with True pieces of a snapshot. These are not lost, and are not sent again.
+    :ivar lossy: set by the caller; robots whose link loses messages.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -77,6 +81,9 @@ class Replication(Following):
         self._beat_at = 0
         self._flush = False
         self._paused = self._pieces_paused = False
+        self._learners = Learners(config)
+        self.in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
+        self.lossy: Container[str] = ()
         self._append_room = config.append_target_bytes or config.append_bytes_max
         # Entries that fit in an append, were they empty.
         self._entries_max = max(1, self._append_room // ENTRY_OVERHEAD_BYTES)
@@ -92,6 +99,7 @@ class Replication(Following):
         self._progress = {}
         self._followers = self._follower_names = self._groups = ()
         self._term_start = self._round = 0
+        self._learners = Learners(self._config)
         self._round_wanted = self._beat = self._flush = False
         super()._on_new_term()
 
@@ -125,7 +133,19 @@ class Replication(Following):
         }
         self._followers = tuple(self._progress.values())
         self._follower_names = tuple(names)
+        learners = self._membership.learners if self._direct else ()
+        self._learners.names = frozenset(learners).difference(self._membership.outgoing)
         self._group_voters()
+
+    def _patience(self, p: Progress) -> int:
+        """Return the ticks of silence after which a follower counts as absent."""
+        return self._config.election_ticks * (PATIENCE if p.robot in self._learners.names else 1)
+
+    def _hurry(self, robot: str) -> None:
+        """Note that a robot waits for committed entries."""
+        if robot in self._learners.names:
+            self._learners.hurry(robot, self._now)
+            self._flush = self._dirty = True
 
     def _group_voters(self) -> None:
         self._groups = tuple(
@@ -146,6 +166,9 @@ class Replication(Following):
         return index
 
     def _tick_leader(self) -> None:
+        if self._learners.waiting:
+            self._learners.waiting = False
+            self._flush = self._dirty = True
         if self._now < self._beat_at:
             return
         if not self._quorum_heard():
@@ -178,6 +201,8 @@ class Replication(Following):
                 index = half
         # Terms never fall along the log: from _term_start on, all entries are of this term.
         if index > log.commit and index >= self._term_start:
+            if self._learners.names:
+                self._flush = True
             self._commit_to(index)
 
     def _persisted(self, index: int, term: int) -> None:
@@ -190,9 +215,11 @@ class Replication(Following):
 
     def _flush_leader(self) -> None:
         """Make messages of all that waits for the followers."""
+        if self._beat and self._learners.names:
+            self._beat_learners()
         if self._flush and not self._paused:
             self._flush = False
-            if self._beat and self._config.append_target_bytes:
+            if self._beat and (self._direct or self._config.append_target_bytes):
                 # The round that is about to begin may overtake these appends.
                 self._mark(self._round + 1)
             self._send_appends()
@@ -213,14 +240,22 @@ class Replication(Following):
             for p in behind:
                 p.sent_commit = commit
 
+    def _beat_learners(self) -> None:
+        """Send learners the heartbeats of the round that is about to begin."""
+        groups = self._learners.heartbeats(self._followers, self._log.commit, self.lossy, self._now)
+        for (commit, ask), names in groups.items():
+            heartbeat = Heartbeat(self._term, self._robot, commit, self._round + 1 if ask else 0)
+            self._out.append(Send(tuple(names), heartbeat))
+
     def _begin_round(self) -> None:
-        """Send a heartbeat that everybody answers; it carries the commit index, too."""
+        """Send a heartbeat that is to be answered; it carries the commit index, too."""
         self._round += 1
         commit = self._log.commit
-        if self._followers:
+        asked = [p for p in self._followers if p.robot not in self._learners.names]
+        if asked:
             heartbeat = Heartbeat(self._term, self._robot, commit, self._round)
-            self._out.append(Send(self._follower_names, heartbeat))
-        for p in self._followers:
+            self._out.append(Send(self._names(asked), heartbeat))
+        for p in asked:
             p.sent_commit = commit
         if self._beat:
             self._beat = False
@@ -231,8 +266,14 @@ class Replication(Following):
     def _mark(self, round_: int) -> None:
         """Have the answers to a round show what got lost of all that has left this robot."""
         for p in self._followers:
-            if not (self._pieces_paused if p.flow is Flow.SNAPSHOT else self._paused):
+            if not self._delayed(p):
                 p.mark(round_)
+
+    def _delayed(self, p: Progress) -> bool:
+        """Return whether something for a follower has yet to leave this robot."""
+        snapshot = p.flow is Flow.SNAPSHOT
+        paused = self._pieces_paused if snapshot else self._paused
+        return paused or self.in_transit(p.robot, snapshot)
 
     def _pause(self, appends: bool, pieces: bool) -> None:
         """Take note of what is held back, and go on with what is not any more."""
@@ -250,35 +291,42 @@ class Replication(Following):
 
     def _send_appends(self) -> None:
         """Send each follower what it may get; those with equal next share one message."""
-        last, base = self._log.last_index, self._log.base_index
+        base = self._log.base_index
         window = self._config.inflight_appends_max
-        groups: dict[int, list[Progress]] = {}
+        learners, commit = self._learners, self._log.commit
+        if learners.names:
+            learners.release(commit, self._now)
+        # By the first and the last entry that they may get.
+        groups: dict[tuple[int, int], list[Progress]] = {}
         for p in self._followers:
+            last = self._log.last_index
             if p.flow is _REPLICATE:
+                if p.robot in learners.names:
+                    last = learners.limit(p.robot, commit, self._now)
                 wants = p.next <= last and len(p.inflight) < window
             else:
                 wants = p.flow is _PROBE and not p.probing
             if wants:
-                groups.setdefault(p.next, []).append(p)
+                groups.setdefault((p.next, last), []).append(p)
         while groups:
-            first = min(groups)
-            group = groups.pop(first)
+            first, last = min(groups)
+            group = groups.pop((first, last))
             if first <= base:
                 self._on_compacted(group)
                 continue
-            end = self._send_append(first, group)
+            end = self._send_append(first, last, group)
             for p in group:
                 # A group that went ahead may meet one that was there already.
                 if p.flow is _REPLICATE and end < last and len(p.inflight) < window:
-                    groups.setdefault(p.next, []).append(p)
+                    groups.setdefault((p.next, last), []).append(p)
 
     def _on_compacted(self, group: list[Progress]) -> None:
         """Hear that followers need entries that are no more in memory."""
 
-    def _send_append(self, first: int, group: list[Progress]) -> int:
-        """Send a group the entries from `first` that fit in one append; returns its end."""
+    def _send_append(self, first: int, last: int, group: list[Progress]) -> int:
+        """Send a group as many of `first`..`last` as fit in one append; returns its end."""
         log = self._log
-        entries = log.slice(first, min(log.last_index, first - 1 + self._entries_max))
+        entries = log.slice(first, min(last, first - 1 + self._entries_max))
         room = self._append_room
         for count, entry in enumerate(entries):
             room -= len(entry.data) + ENTRY_OVERHEAD_BYTES
@@ -292,6 +340,7 @@ class Replication(Following):
         end = first - 1 + len(entries)
         for p in group:
             p.sent(end, log.commit)
+            p.sent_at = self._now
         return end
 
     # -- answers ------------------------------------------------------------------------------
@@ -382,9 +431,22 @@ class Replication(Following):
         p.priority = message.priority
         if message.match > p.match:
             self._accept(p, message.match)
+        if message.round:
+            p.answered_at = self._now
+            if self.in_transit(p.robot, p.flow is Flow.SNAPSHOT):
+                p.mark_round = 0
+        elif self._reports_gap(p, message.match):
+            p.resend()
+            self._flush = self._dirty = True
         if p.answered(message.round, message.match):
             self._flush = self._dirty = True
         self._on_round_answered()
+
+    def _reports_gap(self, p: Progress, match: int) -> bool:
+        """Return whether an unsolicited answer of a learner shows that appends were lost."""
+        if p.robot not in self._learners.names or p.flow is not _REPLICATE:
+            return False
+        return 0 < match == p.match < p.next - 1 and not self._delayed(p)
 
     def _on_round_answered(self) -> None:
         """Hear that a follower answered a heartbeat round."""

@@ -141,7 +141,7 @@ class VoterManager(Promises):
         """Note how the members do, and begin a change if one is needed and possible."""
         ticks = self._config.election_ticks
         for p in self._followers:
-            if self._now - p.heard > ticks:
+            if self._now - p.heard > self._patience(p):
                 p.steady_since = self._now
         if self._now >= self._care_mark_at:
             self._care_commit, self._care_commit_next = self._care_commit_next, self._log.commit
@@ -159,7 +159,7 @@ class VoterManager(Promises):
     def _health(self, p: Progress) -> Health:
         config = self._config
         silence = self._now - p.heard
-        live = silence < config.election_ticks and not p.lost
+        live = silence < self._patience(p) and not p.lost
         steady = self._now - p.steady_since >= config.give_up_ticks
         level = p.flow is Flow.REPLICATE and p.match >= self._care_commit
         return Health(

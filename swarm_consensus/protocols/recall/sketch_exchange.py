@@ -44,12 +44,17 @@ class _Held:
 
 
 class SketchExchange:
-    """The sketches that one robot gives and holds; times are ticks."""
+    """
+    The sketches that one robot gives and holds; times are ticks.
+
+    :ivar stretch: factor for the renewal period and the lifetime, which grow with a large swarm.
+    """
 
     def __init__(self, repeat_ticks: int, emit: Callable[[Effect], None]) -> None:
         self._repeat_ticks = repeat_ticks
         self._emit = emit
         self._now = 0
+        self.stretch = 1
         self._given: dict[str, _Given] = {}
         self._held: dict[str, _Held] = {}
 
@@ -76,7 +81,8 @@ class SketchExchange:
         if held is None or held.notification.sketch is None:
             return None
         age = self._now - held.confirmed
-        return (held.notification.sketch, age) if age < LIFETIME * self._repeat_ticks else None
+        lifetime = LIFETIME * self._repeat_ticks * self.stretch
+        return (held.notification.sketch, age) if age < lifetime else None
 
     def receive(self, sender: str, incarnation: int, message: SketchMessage) -> None:
         """Take a message of another robot in."""
@@ -120,7 +126,8 @@ class SketchExchange:
                 continue
             message: Message = given.notification
             if given.acknowledged:
-                given.pause, message = renewal_ticks, SketchRenewal(given.notification.version)
+                given.pause = renewal_ticks * self.stretch
+                message = SketchRenewal(given.notification.version)
             given.due, given.pause = self._now + given.pause, min(2 * given.pause, renewal_ticks)
             if robot in there:
                 receivers.setdefault(message, []).append(robot)

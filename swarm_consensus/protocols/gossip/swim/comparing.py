@@ -57,6 +57,7 @@ class Comparing:
         if table.now < self.due:
             return
         there = [member.robot for member in table if member.state is State.ALIVE]
+        there = [robot for robot in there if robot in table.watched] or there
         others = there or [robot for robot in config.named if robot != config.robot]
         self._wait()
         if others:

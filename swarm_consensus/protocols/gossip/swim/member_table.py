@@ -59,6 +59,7 @@ class MemberTable:
     All robots that this one knows of, but itself.
 
     :ivar now: tick; kept by the caller.
+    :ivar watched: the neighbours, which are heard regularly; (): all robots in range are.
     :ivar events: what has happened, until it is taken.
     :ivar news: claims that are to be told to all, until they are taken.
     :ivar dropped: counts claims that are not taken in, by the reason.
@@ -72,6 +73,7 @@ class MemberTable:
         self._suspects: dict[str, Suspicion] = {}
         self._there = 0
         self.now = 0
+        self.watched: tuple[str, ...] = ()
         self.events: list[MemberEvent] = []
         self.news: list[Claim] = []
         self.dropped: Counter[str] = Counter()
@@ -152,7 +154,7 @@ class MemberTable:
         if member is None:
             return self._meet(claim)
         if claim.version > member.version:
-            self._renew(member, claim)
+            self.renew(member, claim)
             if claim.state is State.ALIVE:
                 self.news.append(claim)
                 return True
@@ -246,8 +248,8 @@ class MemberTable:
         del self._members[member.robot]
         self._tell(News.FORGOTTEN, member)
 
-    def _renew(self, member: Member, claim: Claim) -> None:
-        """Let a robot be there, by a claim that is of a later version."""
+    def renew(self, member: Member, claim: Claim) -> None:
+        """Mark a robot alive, with the version of a claim."""
         before, rebooted = member.state, claim.incarnation > member.incarnation
         member.incarnation, member.refutations = claim.version
         self._suspects.pop(member.robot, None)
@@ -265,7 +267,7 @@ class MemberTable:
 
     def _accuse(self, member: Member, claim: Claim, compared: bool) -> bool:
         """Take in an accusation of the version that is known; it is no less than what is known."""
-        if claim.state is State.DEAD and member.state.there and (compared or self.fresh(member)):
+        if claim.state is State.DEAD and member.state.there and (compared or self._spared(member)):
             claim = Claim(claim.robot, *claim.version, State.SUSPECT, claim.accuser)
         if claim.state is State.SUSPECT:
             if member.suspicion is None:
@@ -277,6 +279,14 @@ class MemberTable:
             self._end(member, claim.state, claim.accuser, since)
         self.news.append(claim)
         return True
+
+    def _spared(self, member: Member) -> bool:
+        """Return whether news of a robot's death counts only as a suspicion."""
+        if self.fresh(member):
+            return True
+        # Most robots are never fresh here, so they get the time to refute that a neighbour has.
+        recent = member.state is State.ALIVE or self.now - member.since < self._config.fresh_ticks
+        return bool(self.watched) and recent
 
     def _begin_suspicion(self, member: Member, accuser: str) -> None:
         suspicion = Suspicion(accuser, self.now, *self._config.suspicion(self.size))

@@ -4,12 +4,15 @@ Probes: in each round one robot is asked whether it lives, and others help (SWIM
 Robots are asked in turn, in an order that is shuffled anew each time round, so each one is asked
 within two times round at the latest. What comes back, or does not, also tells how well this robot
 is itself (awareness.py).
+
+A robot that has neighbours asks only these. When several of them fail together, robots may have
+died with all their neighbours, so it asks every member once.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from random import Random
 
@@ -17,7 +20,14 @@ from swarm_consensus.protocols.gossip.swim.awareness import Awareness
 from swarm_consensus.protocols.gossip.swim.config import RELAYS_MAX, SwimConfig
 from swarm_consensus.protocols.gossip.swim.effects import Send
 from swarm_consensus.protocols.gossip.swim.member_table import Member, MemberTable
-from swarm_consensus.protocols.gossip.swim.messages import Ack, Nack, Ping, PingRequest, State
+from swarm_consensus.protocols.gossip.swim.messages import (
+    TARGETS_MAX,
+    Ack,
+    Nack,
+    Ping,
+    PingRequest,
+    State,
+)
 
 NUMBER_BITS = 30
 
@@ -59,6 +69,8 @@ class Probes:
 
     :ivar send: what is to be sent, until it is taken.
     :ivar accused: suspects and dead that were asked, until they are taken: they are to be told.
+    :ivar hubs: preferred helpers.
+    :ivar doubted: robots to ask once although they are no neighbours.
     :ivar dropped: counts answers that nobody asked for, and requests that are too many.
     """
 
@@ -71,6 +83,8 @@ class Probes:
         self._random = random
         self._order: list[str] = []
         self._place = 0
+        # The neighbours that did not answer in the last round.
+        self._failed: set[str] = set()
         self._round: _Round | None = None
         self._relays: dict[int, _Relay] = {}
         # Not from 1, so that an answer to an earlier boot is none to this one.
@@ -78,6 +92,8 @@ class Probes:
         # Robots that start together are not to ask together.
         self._round_at = table.now + 1 + random.randrange(config.probe_ticks)
         self._reconnect_at = table.now + 1 + random.randrange(config.reconnect_ticks)
+        self.hubs: Collection[str] = ()
+        self.doubted: set[str] = set()
         self.send: list[Send] = []
         self.accused: list[Member] = []
         self.dropped: Counter[str] = Counter()
@@ -126,6 +142,7 @@ class Probes:
         self._round_at = now + ticks
         targets = self._targets()
         if not targets:
+            self._failed.clear()
             if table.size > 1:
                 # All were heard a moment ago.
                 self._awareness.note(-1)
@@ -146,6 +163,13 @@ class Probes:
             for member in table
             if member.state.there and not (fresh_ticks and table.fresh(member))
         }
+        if table.watched:
+            self.doubted.intersection_update(wanted)
+            doubted = sorted(self.doubted.difference(table.watched))
+            self._random.shuffle(doubted)
+            names = [*(robot for robot in table.watched if robot in wanted), *doubted][:TARGETS_MAX]
+            self.doubted.difference_update(names)
+            return [wanted[robot] for robot in names]
         targets: dict[str, Member] = {}
         while len(targets) < min(self._config.targets_max, len(wanted)):
             if self._place >= len(self._order):
@@ -167,6 +191,9 @@ class Probes:
             for member in self._table
             if member.state is State.ALIVE and member.robot not in current.asked
         ]
+        if self._table.watched:
+            hubs = [robot for robot in able if robot in self.hubs]
+            able = hubs if len(hubs) >= self._config.helpers else able
         helpers = self._random.sample(able, min(self._config.helpers, len(able)))
         if helpers:
             current.helpers = dict.fromkeys(helpers, False)
@@ -176,11 +203,17 @@ class Probes:
         """Suspect who has not answered; where helpers are silent, too, this robot may be ill."""
         self._round = None
         if not current.missing:
+            self._failed.clear()
             return
         silent = sum(not spoke for spoke in current.helpers.values())
         self._awareness.note(silent if current.helpers else 1)
         for robot in current.missing:
             self._table.suspect(robot)
+        failed = current.missing.keys() & self._table.watched
+        if len(failed) > 1 and not failed <= self._failed:
+            self.doubted.update(member.robot for member in self._table)
+            self._round_at = self._table.now
+        self._failed = failed
 
     def _reconnect(self) -> None:
         """

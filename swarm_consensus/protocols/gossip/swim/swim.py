@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from random import Random
 
 from swarm_consensus.protocols.gossip.swim.awareness import Awareness
@@ -26,6 +26,9 @@ from swarm_consensus.protocols.gossip.swim.messages import (
 )
 from swarm_consensus.protocols.gossip.swim.probes import Probes
 from swarm_consensus.protocols.values import value
+
+# How often a robot that was cut off asks about those that it accused meanwhile.
+RECHECKS = 5
 
 
 @value
@@ -59,6 +62,14 @@ class Swim:
         self._probes = Probes(config, self._table, self._awareness, random)
         self._comparing = Comparing(config, self._table, random)
         self._news = Dissemination()
+        self._direct = False
+        self._audience: tuple[str, ...] = ()
+        # Robots that this one has accused, and news about them that all robots are to get.
+        self._accused: set[str] = set()
+        self._for_all: dict[str, Claim] = {}
+        # Robots that it accused while it heard nobody, with the rechecks that are left.
+        self._unconfirmed: dict[str, int] = {}
+        self._recheck_at = 0
         self._refutations = 0
         self._left = False
         self._gossip_at = 1
@@ -149,6 +160,26 @@ class Swim:
 
     # -- what comes in --------------------------------------------------------------------------
 
+    def set_neighbours(
+        self,
+        direct: bool,
+        watched: tuple[str, ...],
+        audience: tuple[str, ...],
+        hubs: Collection[str],
+    ) -> None:
+        """
+        Limit probes and gossip to a few robots.
+
+        An accuser still tells all robots of its accusation, and of how it ends.
+
+        :param direct: other robots may have such limits, and so cannot check an accusation.
+        :param watched: robots to probe when they are silent; (): all.
+        :param audience: receivers of gossip; (): all.
+        :param hubs: robots with cheap links to all, which are preferred for indirect probes.
+        """
+        self._probes.hubs = hubs
+        self._direct, self._table.watched, self._audience = direct, watched, audience
+
     def heard(self, robot: str, incarnation: int, ago_ticks: int = 0) -> None:
         """
         Take note that something of a robot was heard, whatever it was.
@@ -187,12 +218,12 @@ class Swim:
             self._probes.nacked(sender, message)
         elif isinstance(message, Gossip):
             for claim in message.claims:
-                self._take(claim, compared=False)
+                self._take(sender, claim, compared=False)
         elif isinstance(message, Digest):
             self._comparing.compared(sender, message, self._own(State.ALIVE))
         else:
             for claim in message.claims:
-                self._take(claim, compared=True)
+                self._take(sender, claim, compared=True)
             self._comparing.told(sender, message, self._own(State.ALIVE))
         self._settle()
 
@@ -218,10 +249,19 @@ class Swim:
 
     def _hear(self, robot: str, incarnation: int, at: int) -> None:
         member = self._table.heard(robot, incarnation, at)
+        if self._unconfirmed and self._table.now >= self._recheck_at:
+            self._recheck(robot)
         # Late frames of one that has left are no wonder, and nobody is there to be told.
         if member is not None and member.state in (State.SUSPECT, State.DEAD):
             if self._config.buddy or member.state is State.DEAD:
                 self._warn(member)
+
+    def _recheck(self, peer: str) -> None:
+        """Ask a peer about the robots that this one accused while it was cut off."""
+        self._recheck_at = self._table.now + self._config.probe_ticks
+        self._unconfirmed = {robot: left - 1 for robot, left in self._unconfirmed.items() if left}
+        # No table has this digest, so the peer answers with all that it knows.
+        self._sends.append(Send((peer,), Digest(0)))
 
     # -- claims ---------------------------------------------------------------------------------
 
@@ -229,11 +269,29 @@ class Swim:
         config = self._config
         return Claim(config.robot, config.incarnation, self._refutations, state)
 
-    def _take(self, claim: Claim, compared: bool) -> None:
+    def _take(self, sender: str, claim: Claim, compared: bool) -> None:
+        member = self._table.get(claim.robot)
+        alive = member is not None and member.state is State.ALIVE
         if claim.robot == self._config.robot:
             self._answer(claim)
+            if self._audience and claim.accuser:
+                to = sorted(robot for robot in {sender, claim.accuser} if self._table.get(robot))
+                self._sends.append(Send(tuple(to), Gossip((self._own(State.ALIVE),))))
+        elif compared and member and self._is_withdrawn(member, claim):
+            del self._unconfirmed[claim.robot]
+            self._table.renew(member, claim)
+        elif compared and self._audience and claim.accuser and member and alive:
+            # A robot that was cut off accuses everybody: check it, and let the accused refute it.
+            if claim.order > member.order:
+                self._probes.doubted.add(claim.robot)
+                self._sends.append(Send((claim.robot,), Gossip((claim,))))
         elif not self._table.apply(claim, compared=compared):
             self._news.heard(claim, self._table.copies)
+
+    def _is_withdrawn(self, member: Member, claim: Claim) -> bool:
+        """Return whether a peer's claim outweighs an accusation that nobody else has heard."""
+        accused = member.robot in self._unconfirmed and member.accuser == self._config.robot
+        return accused and claim.state is State.ALIVE and claim.version == member.version
 
     def _answer(self, claim: Claim) -> None:
         """Refute what is said of this robot (SWIM, 4.2), unless it is of an earlier boot."""
@@ -283,13 +341,26 @@ class Swim:
                     self._probes.met(event.robot)
                 elif event.news is News.FORGOTTEN:
                     self._news.forget(event.robot)
+                    self._accused.discard(event.robot)
+                    self._unconfirmed.pop(event.robot, None)
                 elif event.news is News.RETURNED:
                     self._comparing.returned(event.robot, self._own(State.ALIVE))
             self._events_seen = len(table.events)
         for claim in table.news:
+            if self._direct and self._is_unconfirmed(claim):
+                continue
             if claim.accuser == self._config.robot:
+                # Only the first accuser tells all robots; confirmations travel by gossip.
+                accused = table.get(claim.robot)
+                if claim.state is State.SUSPECT and accused and accused.accuser == claim.accuser:
+                    self._accused.add(claim.robot)
+                if claim.robot in self._accused:
+                    self._for_all[claim.robot] = claim
                 self._announce(claim)
                 continue
+            if claim.robot in self._accused and not claim.accuser:
+                self._accused.remove(claim.robot)
+                self._for_all[claim.robot] = claim
             if not self._news.waiting:
                 # Others have heard it, too; some will have told it by then.
                 self._gossip_at = now + 1 + self._random.randrange(self._config.gossip_ticks)
@@ -308,4 +379,15 @@ class Swim:
         if now >= self._gossip_at or (self._sends and rested):
             self._gossiped_at = now
             self._gossip_at = now + self._config.gossip_ticks
-            self._sends.append(Send((), Gossip(self._news.take(PAGE, table.copies))))
+            self._sends.append(Send(self._audience, Gossip(self._news.take(PAGE, table.copies))))
+            claims, self._for_all = tuple(self._for_all.values()), {}
+            for first in range(0, len(claims) if self._audience else 0, PAGE):
+                self._sends.append(Send((), Gossip(claims[first : first + PAGE])))
+
+    def _is_unconfirmed(self, claim: Claim) -> bool:
+        """Return whether an accusation may only show that this robot is cut off."""
+        if claim.accuser != self._config.robot:
+            self._unconfirmed.pop(claim.robot, None)
+        elif not any(map(self._table.fresh, self._table)):
+            self._unconfirmed[claim.robot] = RECHECKS
+        return claim.robot in self._unconfirmed

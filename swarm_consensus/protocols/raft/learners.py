@@ -1,0 +1,72 @@
+"""
+When a leader sends to its learners, where each copy of a message costs a packet.
+
+Learners get committed entries only, so one message both replicates and commits. The first batch
+after a pause leaves at once, and the following ones at a limited rate. Learners get half the
+heartbeats of a voter, and are asked to answer every other one. Apart from that they report gaps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterable
+
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.progress import Flow, Progress
+
+# Appends to learners in one tick, on average.
+APPENDS_PER_TICK = 20
+# A learner acknowledges at least each so many appends, which keeps the leader's window open.
+ACK_APPENDS = 8
+# A learner answers less often than a voter, so it may be silent this many times as long.
+PATIENCE = 3
+
+
+class Learners:
+    """
+    The schedule of one leader.
+
+    :ivar names: the followers that are served this way.
+    :ivar waiting: committed entries wait for the next batch.
+    """
+
+    def __init__(self, config: RaftConfig) -> None:
+        self._config = config
+        self.names: frozenset[str] = frozenset()
+        self.waiting = False
+        self._batch_at = 0
+        self._batch_end = 0
+        self._eager_until: dict[str, int] = {}
+
+    def hurry(self, robot: str, now: int) -> None:
+        """Send entries to a learner without delay for a while: it waits for a proposal or read."""
+        self._eager_until[robot] = now + self._config.heartbeat_ticks
+
+    def release(self, commit: int, now: int) -> None:
+        """Release the committed entries as a batch, if one is due."""
+        if commit > self._batch_end and now >= self._batch_at:
+            self._batch_end = commit
+            self._batch_at = now + max(1, len(self.names) // APPENDS_PER_TICK)
+        self.waiting = commit > self._batch_end
+
+    def limit(self, robot: str, commit: int, now: int) -> int:
+        """Return the last entry that a learner may be sent now."""
+        return commit if now < self._eager_until.get(robot, 0) else self._batch_end
+
+    def heartbeats(
+        self, followers: Iterable[Progress], commit: int, lossy: Container[str], now: int
+    ) -> dict[tuple[int, bool], list[str]]:
+        """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
+        beat, election = self._config.heartbeat_ticks, self._config.election_ticks
+        groups: dict[tuple[int, bool], list[str]] = {}
+        for p in followers:
+            if p.robot not in self.names:
+                continue
+            ask = p.flow is not Flow.REPLICATE or now - p.answered_at > election // 2
+            urgent = (ask or p.robot in lossy) and now - p.heard < PATIENCE * election
+            # Three heartbeats fit into an election timeout, at least.
+            period = beat if urgent or election < 6 * beat else 2 * beat
+            if (ask and urgent) or now - p.sent_at >= period:
+                p.sent_at = now
+                # A larger index than was sent would look like a gap.
+                groups.setdefault((min(commit, p.next - 1), ask), []).append(p.robot)
+        return groups
