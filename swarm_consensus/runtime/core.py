@@ -37,7 +37,7 @@ class Core:
     The parts of one robot on which its features stand.
 
     :param incarnation: of this boot.
-    :param nonce: of this boot; no other one has it.
+    :param nonce: 63 random bits, drawn at boot.
     :param now_ns: time at this boot.
     :param random: for all; `random_for` gives a feature its own.
     :param records: what the storage gave back of what this robot keeps besides its log.

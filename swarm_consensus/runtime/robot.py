@@ -192,7 +192,7 @@ class RobotRuntime:
         core = Core(
             config=config,
             incarnation=incarnation,
-            nonce=nonce,
+            nonce=nonce & ~DIRECT_BIT,
             now_ns=now_ns,
             random=random,
             storage=storage,

@@ -49,7 +49,7 @@ _SHARES = {
 # Several messages share a frame up to this part of a second, so that what is more urgent never
 # waits long behind one, and up to one packet in any case.
 _FRAME = 50
-FRAME_BYTES_MIN = 1_200
+FRAME_BYTES_MIN = 900
 
 # Below this the signs of life of a swarm alone would need more than all.
 RATE_MIN = 1_000

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from itertools import permutations
 from random import Random
 
 import numpy as np
@@ -16,42 +17,48 @@ from swarm_consensus.protocols.raft import AppendEntries, SnapshotChunk
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import FlowNotification, StatusReport
 from swarm_consensus.runtime.peer_tracker import Presence
-from swarm_consensus.runtime.wire import MESSAGES
+from swarm_consensus.simulation.frame_reader import FrameReader
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.transport.budget import wire_bytes
-from swarm_consensus.transport.compression import Expander
-from swarm_consensus.transport.frame import Frame, TrafficClass
+from swarm_consensus.transport.frame import Frame, TrafficClass, direct_receiver
+from swarm_consensus.transport.pieces import PieceAck
 
 RATE = 20_000
 SECOND = 1_000_000_000
-EXPANDER = Expander()
 LABELS = tuple(f'label_{n}' for n in range(200))
 
 
 class Radio(Observer):
-    """What went on the air: when, from whom, how many bytes, and which messages."""
+    """What went on the air: when, from whom, to whom, how many bytes, and which messages."""
 
     def __init__(self) -> None:
-        self.sent_bytes: dict[str, list[tuple[int, int]]] = {}
-        self.messages: list[tuple[int, str, object]] = []
+        self.frames: list[tuple[int, str, str, int]] = []
+        self.messages: list[tuple[int, str, str, object]] = []
+        self._reader = FrameReader()
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
         """Take down frames."""
-        for header, batch, signature in frames:
+        for frame in frames:
+            header, batch, signature = frame
             cost = wire_bytes(len(robot), len(header.to), len(batch), len(signature))
-            self.sent_bytes.setdefault(robot, []).append((now_ns, cost))
-            found = MESSAGES.decode_batch(EXPANDER.expand(batch))
-            self.messages += [(now_ns, robot, message) for message in found]
+            found = list(self._reader.messages(frame))
+            self.messages += [(now_ns, robot, *each) for each in found]
+            # Only radio_bytes_per_second counts acknowledgements.
+            if not isinstance(found[0][1], PieceAck):
+                self.frames.append((now_ns, robot, direct_receiver(header), cost))
 
-    def of(self, kind: type, robot: str = '', since_ns: int = 0) -> list[object]:
+    def of(self, kind: type, to: str = '', since_ns: int = 0) -> list[object]:
         return [
-            m for at_ns, r, m in self.messages
-            if isinstance(m, kind) and (not robot or r == robot) and at_ns >= since_ns
+            m for at_ns, _, receiver, m in self.messages
+            if isinstance(m, kind) and to in ('', receiver) and at_ns >= since_ns
         ]  # fmt: skip
 
-    def rate(self, robot: str, since_ns: int, until_ns: int) -> float:
-        """Bytes a second of a robot in a span of time."""
-        sizes = [size for at_ns, size in self.sent_bytes[robot] if since_ns <= at_ns < until_ns]
+    def rate(self, robot: str, to: str, since_ns: int, until_ns: int) -> float:
+        """Bytes a second from one robot to another in a span of time."""
+        sizes = [
+            size for at_ns, sender, receiver, size in self.frames
+            if sender == robot and receiver in ('', to) and since_ns <= at_ns < until_ns
+        ]  # fmt: skip
         return sum(sizes) * SECOND / (until_ns - since_ns)
 
 
@@ -106,9 +113,8 @@ def test_a_flood_of_beliefs_leaves_the_log_as_fast_as_it_was() -> None:
         flood(swarm, 0.1)
         loaded.append(latency(swarm, robot))
     assert sorted(loaded)[15] <= 2 * idle[15] and max(loaded) <= 2 * idle[-1]
-    for robot in swarm.robots:
-        assert radio.rate(robot, begun_ns, swarm.world.now_ns) <= RATE * 1.05
-        assert radio.rate(robot, begun_ns, swarm.world.now_ns) > RATE * 0.8
+    for robot, to in permutations(swarm.robots, 2):
+        assert RATE * 0.8 < radio.rate(robot, to, begun_ns, swarm.world.now_ns) <= RATE * 1.05
     status = check_counts(swarm)[leader]
     beliefs = status.traffic[TrafficClass.BELIEF]
     assert beliefs.offered > 10 * beliefs.sent and beliefs.coalesced > beliefs.sent
@@ -199,8 +205,10 @@ def test_proposals_beyond_the_budget_are_refused_and_nothing_is_sent_twice() -> 
     assert ends[Status.DECIDED] > 200 and len(refused) > 100
     assert all(decision.reason.startswith('OVERLOADED: ') for decision in refused)
     # Of what is in the log, hardly any entry travelled more than once to the same robot.
-    entries = sum(len(m.entries) for m in radio.of(AppendEntries, leader))  # type: ignore[attr-defined]
-    assert entries <= 1.3 * swarm.status(leader).status.last_index
+    last_index = swarm.status(leader).status.last_index
+    for follower in set(swarm.robots) - {leader}:
+        entries = sum(len(m.entries) for m in radio.of(AppendEntries, follower))
+        assert last_index <= entries <= 1.3 * last_index
     assert len(set(swarm.digests().values())) == 1
     check_counts(swarm)
 

@@ -15,7 +15,7 @@ from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.frame import VERSION, FrameHeader
 from swarm_consensus.transport.hashes import swarm_hash
 
-NONCE_MAX = 2**63
+NONCE_MAX = 2**64 - 1
 
 
 def frame(sender: str, sequence: int, batch: bytes) -> FrameArrived:

@@ -292,7 +292,7 @@ def test_frames_are_small_where_the_budget_is() -> None:
         radio.offer(LOG, 300)
     radio.run(2)
     assert max(len(frame.batch) for _, frame in radio.left) <= FRAME_BYTES_MIN
-    assert len(radio.left) == 7
+    assert len(radio.left) == 10
 
 
 def test_settings_with_which_something_could_never_leave_are_refused() -> None:

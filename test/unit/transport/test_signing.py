@@ -19,6 +19,7 @@ from swarm_consensus.transport.frame import (
     FrameHeader,
     TrafficClass,
 )
+from swarm_consensus.transport.framer import Framer
 from swarm_consensus.transport.guard import Contact, Guard, Verdict
 from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.outbox import Outbox
@@ -333,3 +334,15 @@ def test_keys_of_a_wrong_length_are_refused() -> None:
         Signer(bytes(31))
     with pytest.raises(ValueError):
         Verifier({'r1': bytes(33)})
+
+
+def test_a_batch_in_pieces_is_a_witness_but_cannot_be_replayed_as_a_frame() -> None:
+    framer = Framer('r2', SWARM, 1000, 222, SIGNERS['r2'], FrameCounters())
+    whole = framer.whole(TrafficClass.LOG, CODEC.encode_batch([Note('large')]))
+    carrier = framer.frame(TrafficClass.LOG, '>r1', b'\x90').header
+    receipt = guard().assembled(carrier, whole)
+    assert receipt.messages == (Note('large'),)
+    assert VERIFIER.signed(*receipt.frame)
+    assert guard().receive(*receipt.frame).verdict is Verdict.MALFORMED
+    with pytest.raises(MalformedError, match='signature'):
+        guard().assembled(carrier, whole.replace(b'large', b'small'))

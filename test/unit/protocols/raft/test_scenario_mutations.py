@@ -87,8 +87,8 @@ def learners_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
 def each_follower_gets_a_copy(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Raft._send_append
 
-    def send(raft: Raft, first: int, group: list[Progress]) -> int:
-        return max(original(raft, first, [p]) for p in group)
+    def send(raft: Raft, first: int, last: int, group: list[Progress]) -> int:
+        return max(original(raft, first, last, [p]) for p in group)
 
     monkeypatch.setattr(Raft, '_send_append', send)
 
