@@ -54,11 +54,13 @@ def without_subjects(robots: int, format_max: int, write: bool) -> tuple[Traffic
             return idle, None
         with client_on(hosts, 0, leader) as call:
             call(_put, 10)
-            time.sleep(1)
+            # The client's discovery takes seconds, and its announcements go on.
+            time.sleep(SETTLE_S)
+            base = _traffic(hosts)
             before, began = sent(hosts, 0), time.monotonic()
             times = call(_put, WRITES)
             after, seconds = sent(hosts, 0), time.monotonic() - began
-    packets, size = ((after[at] - before[at] - idle[at] * seconds) / WRITES for at in (0, 1))
+    packets, size = ((after[at] - before[at] - base[at] * seconds) / WRITES for at in (0, 1))
     return idle, Put(packets, size, percentile(times, 50) * 1e3)
 
 

@@ -63,11 +63,11 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
 
     configs = [each.config for each in _settings(robots, 0)]
     # No slots: they would add up to 10 ms to each hop.
-    world = World(seed, configs, Faults(loss=LOSS), listen, overhear=False, codec=SharedReading())
+    world = World(seed, configs, Faults(loss=LOSS), listen, codec=SharedReading())
     network = world.network
     network.bits_per_second = BITS_PER_SECOND
     with tamed_garbage_collector():
-        world.run(2 * SETTLE_S * SECOND)
+        world.run(3 * SETTLE_S * SECOND)
         packets, size = network.packets, network.bytes
         span = range(world.now_ns, world.now_ns + seconds * SECOND)
         for key, at_ns in enumerate(sorted(random.sample(span, seconds * DECISION_HZ)), 1):

@@ -53,7 +53,10 @@ class EvidenceRoutes:
     def send(self, send: Send) -> None:
         """Queue a message of the relay."""
         message, sender, relay = send.message, self._sender, self._relay
-        if relay.for_voters is None or send.to:
+        if isinstance(message, Hello) and not (send.to or self._needs_range):
+            changed, self._digests = message.digests != self._digests, message.digests
+            (sender.gossip if changed else sender.gossip_later)(message, send.key)
+        elif relay.for_voters is None or send.to:
             sender.offer(message, send.to, send.key)
         elif isinstance(message, Items) and self._for_voters(message.items[0].topic):
             # Half a period more, so that a robot that believes at that rate repeats nothing.
@@ -62,11 +65,7 @@ class EvidenceRoutes:
             self._to_voters(message.items[0])
         elif isinstance(message, Items):
             sender.offer(message, (), send.key)
-        elif isinstance(message, Hello) and message.digests == self._digests:
-            sender.gossip_later(message, send.key)
         else:
-            if isinstance(message, Hello):
-                self._digests = message.digests
             sender.gossip(message, send.key)
 
     def forward(self, item: Item, sender: str) -> None:

@@ -13,7 +13,7 @@ from random import Random
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
 from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.protocols.gossip.swim.messages import MESSAGE_TYPES, Message, State
+from swarm_consensus.protocols.gossip.swim.messages import MESSAGE_TYPES, Gossip, Message, State
 from swarm_consensus.protocols.gossip.swim.swim import MemberView, Swim
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Notice, Output
@@ -163,6 +163,7 @@ class MembershipService:
         watched = overlay.ring if overlay.audience else ()
         direct, voters = self._members.direct, sender.links.voters
         self._swim.set_neighbours(direct, watched, overlay.audience, voters)
+        self._swim.throttled = overlay.throttled(now_ns)
         if self._elapsed >= self._due:
             self._catch_up(now_ns)
         effects = self._swim.take_effects()
@@ -171,6 +172,8 @@ class MembershipService:
         self._due = self._swim.idle_ticks()
         for send in effects.send:
             sender.offer(send.message, send.to)
+            if isinstance(send.message, Gossip):
+                overlay.spend(send.to, len(send.message.claims), now_ns)
         for event in effects.events:
             self._tell(event, outputs)
             if event.news is News.FORGOTTEN:

@@ -8,6 +8,9 @@ repeats and digests go to the neighbours only. In a swarm of up to five, all are
 If every robot hears its neighbours, the ring connects all. A robot with a neighbour that is alive
 but out of range is *searching*: it talks to everybody in range, and they add it to their peers.
 A rare broadcast finds robots that are not known to be alive.
+
+Congestion looks like failures, whose news would cause more congestion. So membership news and
+broadcast heartbeats share a rate limit, of which each robot has an equal part (as in RTCP).
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from functools import lru_cache
 import hashlib
 
 from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.config import RuntimeConfig
+from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
 # Neighbours on each side of the ring.
@@ -31,6 +34,11 @@ SEARCHERS_MAX = 8
 SEARCH_TIMEOUTS, IN_RANGE_TIMEOUTS = 5, 15
 # Repeats that every robot must receive keep their configured period up to this many robots.
 STRETCH_ROBOTS = 10
+# The rate limit of the whole swarm, and the approximate sizes that count against it.
+NEWS_BYTES_PER_SECOND = 600_000
+FRAME_BYTES, CLAIM_BYTES = 200, 30
+# The burst of one robot: enough for an accusation and its end, each to all robots.
+BURST_BROADCASTS = 2
 
 
 @value
@@ -82,6 +90,8 @@ class Overlay:
         self._searchers: dict[str, int] = {}
         self._search_until_ns = -1
         self._reported = False
+        self._size = len(config.robots)
+        self._paid_at_ns = 0
         # Starts anywhere, so that robots do not broadcast together.
         self._beats = nonce
 
@@ -101,11 +111,27 @@ class Overlay:
         if basis == self._basis:
             return
         self._basis = basis
+        self._size = max(len(self._config.robots), len(alive))
         self.large = peers.direct and len(alive) > SMALL_SWARM
         self.stretch = -(-len(alive) // STRETCH_ROBOTS) if self.large else 1
         self.ring = ring_neighbours(robot, peers.suspects.union(alive) if self.large else alive)
         self._since_ns = {each: self._since_ns.get(each, now_ns) for each in self.ring}
         self._choose_audience(now_ns)
+
+    def throttled(self, now_ns: int) -> bool:
+        """Return whether this robot has used up its part of the rate limit."""
+        if self._paid_at_ns <= now_ns or not self._peers.direct:
+            return False
+        burst_ns = self._duration_ns(BURST_BROADCASTS * self._size * FRAME_BYTES)
+        return self._paid_at_ns > now_ns + max(SECOND, burst_ns)
+
+    def spend(self, to: Collection[str], claims: int, now_ns: int) -> None:
+        """Count a frame with some claims against the rate limit; to (): all robots."""
+        size = (len(to) or self._size) * (FRAME_BYTES + claims * CLAIM_BYTES)
+        self._paid_at_ns = max(self._paid_at_ns, now_ns) + self._duration_ns(size)
+
+    def _duration_ns(self, size: int) -> int:
+        return size * self._size * SECOND // NEWS_BYTES_PER_SECOND
 
     def beat(self, now_ns: int) -> tuple[bool, Reachability | None]:
         """Begin a heartbeat; returns whether all robots get it, and what goes with it."""
@@ -122,7 +148,12 @@ class Overlay:
         searching = self.large and now_ns < self._search_until_ns
         isolated = peers.isolated(now_ns)
         reported, self._reported = self._reported, searching or isolated
-        to_all = isolated or self._beats % every == 0 or (self.large and not self.audience)
+        to_all = (isolated or self._beats % every == 0) and not self.throttled(now_ns)
+        if to_all:
+            # An isolated robot has no audience, so its other messages go to all too.
+            for _ in range(3 if isolated else 1):
+                self.spend((), 0, now_ns)
+        to_all |= self.large and not self.audience
         return to_all, Reachability(searching, isolated) if reported or self._reported else None
 
     def _out_of_range(self, robot: str, now_ns: int) -> bool:

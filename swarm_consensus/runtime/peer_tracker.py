@@ -38,6 +38,9 @@ PRESENCES_A_TIMEOUT = 3
 IMPOSTOR_FRAMES = 2
 # Signs of life, and questions about them, in the time that a robot listens for its name.
 PROBES = 8
+# A probe goes to all robots. So many that start together slow down to one probe in this time
+# among them, as in RTCP (RFC 3550, 6.3), and each listens until it has sent PROBES_MIN.
+PROBE_SPACING_NS, PROBES_MIN = 20_000_000, 3
 # A robot that hears nobody at all waits so many times longer: nobody could tell it yet.
 LONELY_PROBES = 4
 # Questions to whoever bears a name have numbers from here; those of reach.py are smaller.
@@ -150,6 +153,7 @@ class PeerTracker:
         self.probing = config.name_probe_ns > 0
         self._in_contact = alone
         self._probes: dict[str, _Probe] = {}
+        self._probes_sent = self._probed_ns = 0
         self._told_in_use = 0
         self._tellers: set[str] = set()
         self.presence_due_ns = now_ns
@@ -204,7 +208,9 @@ class PeerTracker:
             self.direct = not self._legacy
         if self._isolation or self.deaf:
             said = {r: at for r, at in self._isolation.items() if now_ns - at[1] <= timeout_ns}
-            deaf = frozenset(r for r, (first, last) in said.items() if last - first >= timeout_ns)
+            # One that is already suspected or dead gets no time to hear something.
+            lasting = {r for r, (first, last) in said.items() if last - first >= timeout_ns}
+            deaf = frozenset(lasting | (said.keys() - self.certain))
             self._changes += deaf != self.deaf
             self._isolation, self.deaf = said, deaf
 
@@ -294,8 +300,24 @@ class PeerTracker:
             period += int((seldom - period) * pressure)
         if self.probing:
             period = min(period, self._config.name_probe_ns // PROBES)
+            if self.direct and not self._probe_turn(period, now_ns):
+                return None
         self.presence_due_ns = now_ns + max(period, 1)
         return Presence(self.probing, standing)
+
+    def _probe_turn(self, period_ns: int, now_ns: int) -> bool:
+        """Return whether a probe may leave, given how many other robots probe."""
+        # The nonce spreads the robots evenly between half and one and a half times the interval.
+        interval_ns = len(self._probes) * PROBE_SPACING_NS * (50 + self._boot[1] % 100) // 100
+        if self._probes_sent and interval_ns > period_ns and now_ns < self._probed_ns + interval_ns:
+            self.presence_due_ns = self._probed_ns + interval_ns
+            if self._probes_sent < PROBES_MIN:
+                self._probe_until_ns = max(self._probe_until_ns, self.presence_due_ns + period_ns)
+            return False
+        self._probes_sent, self._probed_ns = self._probes_sent + 1, now_ns
+        if self._probes_sent <= PROBES_MIN:
+            self._probe_until_ns = max(self._probe_until_ns, now_ns + 2 * period_ns)
+        return True
 
     def probe_ended(self, now_ns: int, told: Set[str] = frozenset()) -> bool:
         """

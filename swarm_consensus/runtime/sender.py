@@ -11,7 +11,7 @@ from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.coalescing import coalescing_key
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.formats import Formats, KnownFormat
-from swarm_consensus.runtime.overlay import Overlay, Reachability
+from swarm_consensus.runtime.overlay import SMALL_SWARM, Overlay, Reachability, ring_neighbours
 from swarm_consensus.runtime.peer_tracker import PeerTracker, Presence
 from swarm_consensus.runtime.ports import Transport
 from swarm_consensus.runtime.wire import FORMATS, MESSAGES, traffic_class
@@ -169,10 +169,15 @@ class Sender:
 
     def gossip_later(self, message: object, key: str = '') -> None:
         """Like `gossip`, but in a large swarm the newest of a type leaves with the heartbeat."""
-        if self.overlay.audience:
+        if self.overlay.audience or self._defers_gossip():
             self._with_heartbeat[type(message)] = message
         else:
             self.offer(message, (), key)
+
+    def _defers_gossip(self) -> bool:
+        """Return whether few robots of a large fleet are alive, so that gossip would go to all."""
+        few = not self.overlay.large and len(self._config.robots) > SMALL_SWARM
+        return few and self._peers.direct
 
     def heartbeat(self, presence: Presence) -> None:
         """Queue the sign of life, and the messages that waited for it."""
@@ -187,10 +192,13 @@ class Sender:
         if to_all or self._peers.must_broadcast:
             self._peers.must_broadcast = False
             self.offer(presence)
-        if overlay.ring:
-            self.offer(presence, overlay.audience or overlay.ring)
+        near, audience = overlay.audience or overlay.ring, overlay.audience
+        if not to_all and not audience and self._defers_gossip():
+            near = audience = near or ring_neighbours(self._config.robot, self._config.robots)
+        if near:
+            self.offer(presence, near)
         for message in filter(None, (reachability, *waiting.values())):
-            self.offer(message, overlay.audience, in_class=TrafficClass.ELECTION)
+            self.offer(message, audience, in_class=TrafficClass.ELECTION)
 
     def _listeners(self) -> int:
         return len(self._peers.alive(self.now_ns)) - 1

@@ -184,3 +184,18 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
         swarm.believe(robot, 0.6, 0.2, 0.2)
     swarm.run(3)
     assert {swarm.decisions(robot)[-1].status for robot in swarm.robots} == {Status.DECIDED}
+
+
+def test_a_fleet_that_starts_together_or_loses_its_radio_does_not_congest_the_channel():
+    swarm = Swarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
+    network = swarm.world.network
+    network.bits_per_second = 12_000_000
+    swarm.run(10)
+    assert alive(swarm) == {tuple(sorted(swarm.robots))}
+    network.split([robot] for robot in swarm.robots)
+    swarm.run(8)
+    network.mend()
+    key = swarm.change(LEARNER, Put('key', b'x'), timeout=4)
+    swarm.run(4)
+    assert swarm.changed(key).status is Status.DECIDED
+    assert network.overflows == 0

@@ -52,6 +52,7 @@ class Swim:
 
     :param config: settings.
     :param random: its stream must differ from robot to robot and from boot to boot.
+    :ivar throttled: set by the caller; news waits, and only neighbours are told of accusations.
     """
 
     def __init__(self, config: SwimConfig, random: Random) -> None:
@@ -62,6 +63,7 @@ class Swim:
         self._probes = Probes(config, self._table, self._awareness, random)
         self._comparing = Comparing(config, self._table, random)
         self._news = Dissemination()
+        self.throttled = False
         self._direct = False
         self._audience: tuple[str, ...] = ()
         # Robots that this one has accused, and news about them that all robots are to get.
@@ -284,7 +286,8 @@ class Swim:
             # A robot that was cut off accuses everybody: check it, and let the accused refute it.
             if claim.order > member.order:
                 self._probes.doubted.add(claim.robot)
-                self._sends.append(Send((claim.robot,), Gossip((claim,))))
+                if not self.throttled:
+                    self._sends.append(Send((claim.robot,), Gossip((claim,))))
         elif not self._table.apply(claim, compared=compared):
             self._news.heard(claim, self._table.copies)
 
@@ -326,6 +329,8 @@ class Swim:
         for ever, if nobody told it.
         """
         now = self._table.now
+        if self.throttled and self._audience and member.robot not in self._audience:
+            return
         if now - member.warned_at >= self._config.gossip_ticks:
             member.warned_at = now
             self._sends.append(Send((member.robot,), Gossip((self._table.claim(member),))))
@@ -376,7 +381,9 @@ class Swim:
         if not self._news.waiting:
             return
         rested = now - self._gossiped_at >= self._config.gossip_ticks
-        if now >= self._gossip_at or (self._sends and rested):
+        if self.throttled:
+            self._gossip_at = max(self._gossip_at, now + 1)
+        elif now >= self._gossip_at or (self._sends and rested):
             self._gossiped_at = now
             self._gossip_at = now + self._config.gossip_ticks
             self._sends.append(Send(self._audience, Gossip(self._news.take(PAGE, table.copies))))
