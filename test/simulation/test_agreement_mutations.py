@@ -41,7 +41,7 @@ CAUGHT_AT = {
     'a_throw_instead_of_what_came_out': 856,
     'one_word_decides': 533,
     'silent_after_the_end': 199,
-    'ask_for_what_the_proposer_alone_has': 725,
+    'ask_for_what_the_proposer_alone_has': 1323,
 }
 
 
