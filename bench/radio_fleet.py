@@ -23,8 +23,8 @@ from bench.rows import percentile
 from swarm_consensus.msg import Belief
 
 SETTLE_S = 3
-# A multiple of the periods of DDS's announcements: 1, 2 and 3 s.
-IDLE_S = 6
+# A multiple of the periods of DDS's announcements: 1 to 4 s.
+IDLE_S = 12
 WRITES = 100
 BELIEF_HZ = 5
 

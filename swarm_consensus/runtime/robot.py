@@ -394,8 +394,7 @@ class RobotRuntime:
 
     def flush(self) -> None:
         """Send what waited for more to go with it; to be called before the thread sleeps."""
-        if not self._stopped and self._sender.notice is not None:
-            self._sender.send_notice()
+        if not self._stopped and self._sender.send_notice():
             self._wake_ns = None
 
     def stand_in(self) -> None:

@@ -110,6 +110,8 @@ class Sender:
         # A commit index on its way to the followers, in a message of its own unless an append that
         # leaves soon tells it: that halves the messages of a robot that proposes one by one.
         self.notice: Send | None = None
+        # Appends for many learners. They leave after the step, so that its answers go first.
+        self._deferred: list[Send] = []
 
     @property
     def due_ns(self) -> int | None:
@@ -124,7 +126,7 @@ class Sender:
         """Begin a step: let the time pass, and send what may leave by now."""
         self.now_ns = now_ns
         due_ns = self._outbox.due_ns
-        if due_ns is not None and now_ns >= due_ns:
+        if self._offer_deferred() or (due_ns is not None and now_ns >= due_ns):
             self.send()
 
     def offer(
@@ -222,9 +224,15 @@ class Sender:
 
     def offer_raft(self, send: Send) -> None:
         """Queue a message of Raft; what tells of commits and nothing else waits for company."""
-        message, notice = send.message, self.notice
+        message, notice, voters = send.message, self.notice, self.links.voters
+        if self.overlay.large and isinstance(message, AppendEntries):
+            if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
+                self._deferred.append(send)
+                return
+        if self._deferred and not all(robot in voters for robot in send.to):
+            self._offer_deferred()
         if isinstance(message, Heartbeat) and not message.round:
-            if self._peers.direct and send.to[0] not in self.links.voters:
+            if self._peers.direct and send.to[0] not in voters:
                 self.offer(message, send.to)
                 return
             if notice is not None and notice.to != send.to:
@@ -237,12 +245,23 @@ class Sender:
                 self.notice = None
         self.offer(message, send.to)
 
-    def send_notice(self) -> None:
-        """Send what waited for more to go with it."""
+    def send_notice(self) -> bool:
+        """Send the notice and the deferred appends; returns whether there were any."""
         notice, self.notice = self.notice, None
         if notice is not None:
             self._offer_notice(notice)
+        waited = self._offer_deferred() or notice is not None
+        if waited:
             self.send()
+        return waited
+
+    def _offer_deferred(self) -> bool:
+        if not self._deferred:
+            return False
+        for send in self._deferred:
+            self.offer(send.message, send.to)
+        self._deferred.clear()
+        return True
 
     def _offer_notice(self, notice: Send) -> None:
         # With the log, it is resent to a voter whose link is lossy.
