@@ -35,7 +35,7 @@ CAUGHT_AT = {
     'two_votes_in_a_term': 1,
     'heartbeat_commits_what_may_not_match': 98,
     'two_members_at_once': 558,
-    'session_table_left_out_of_the_snapshot': 78,
+    'session_table_left_out_of_the_snapshot': 94,
     'requests_applied_again': 6,
     'a_lost_robot_votes': 154,
     'agreed_words_not_durable': 59,
