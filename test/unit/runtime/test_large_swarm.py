@@ -6,6 +6,7 @@ from statistics import mean
 
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.decision.types import Level, Status
@@ -14,7 +15,6 @@ from swarm_consensus.protocols.stop import Motion
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.overlay import ring_neighbours
 from swarm_consensus.runtime.stop_events import (
-    GateUpdate,
     StopNotification,
     StopRequest,
     StopResponse,
@@ -33,7 +33,7 @@ def settled(robots=ROBOTS, **changes):
 
 
 def packets(swarm, seconds):
-    """Let time pass; return the packets of the whole swarm."""
+    """Run the swarm, and return how many packets all robots sent meanwhile."""
     before = swarm.world.network.packets
     swarm.run(seconds)
     return swarm.world.network.packets - before
@@ -47,19 +47,8 @@ def alive(swarm):
     return {swarm.status(robot).status.alive for robot in running(swarm)}
 
 
-def run_gates(swarm, seconds):
-    """Let time pass with gates that are at rest whenever they are told to hold."""
-    for _ in range(int(seconds * 10)):
-        for robot in running(swarm):
-            order = next((each.order for each in swarm.outputs(robot, StopNotification)[-1:]), None)
-            hold = (order.incarnation, order.hold) if order else (0, 0)
-            motion = Motion.AT_REST if order is None or order.held else Motion.STOPPING
-            swarm.world.put(robot, GateUpdate(*hold, motion, SECOND))
-        swarm.run(0.1)
-
-
 def first_held(swarm, since_ns):
-    """Return by robot after how many ns it was first told to hold."""
+    """Return each robot's delay from `since_ns` to its first order to hold, in ns."""
     held = {}
     for at_ns, robot, output in swarm.told:
         if at_ns >= since_ns and isinstance(output, StopNotification) and output.order.held:
@@ -89,7 +78,7 @@ def test_a_write_costs_one_packet_for_a_learner_and_reaches_it_at_once():
         total += packets(swarm, 0.02)
         assert len(swarm.watched(watch)) == number + 1
         total += packets(swarm, 0.18)
-    # Append, acknowledgement and commit index for each of four voters.
+    # 15 learners get one packet each, 4 voters exchange three each, and 3 are tolerance.
     assert (total - idle) / 20 <= 15 + 3 * 4 + 3
 
 

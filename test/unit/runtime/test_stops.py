@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
+from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
@@ -33,16 +34,7 @@ class Fleet:
         self.run(10.0)
 
     def run(self, seconds: float, gates: Callable[[str], bool] = lambda robot: True) -> None:
-        for _ in range(int(seconds * 10)):
-            for robot in filter(gates, self.swarm.robots):
-                told = self.swarm.outputs(robot, StopNotification)
-                if self.swarm.world.up(robot):
-                    order = told[-1].order if told else None
-                    hold = (order.incarnation, order.hold) if order else (0, 0)
-                    at_rest = order is None or order.held
-                    motion = Motion.AT_REST if at_rest else Motion.STOPPING
-                    self.swarm.world.put(robot, GateUpdate(*hold, motion, SECOND))
-            self.swarm.run(0.1)
+        run_gates(self.swarm, seconds, gates)
 
     def held(self) -> list[bool]:
         return [

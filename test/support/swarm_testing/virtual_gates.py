@@ -1,0 +1,26 @@
+"""Simulated velocity gates for the robots of a virtual swarm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from swarm_consensus.protocols.stop import Motion
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.stop_events import GateUpdate, StopNotification
+from swarm_testing.virtual_swarm import Swarm
+
+
+def run_gates(
+    swarm: Swarm, seconds: float, gates: Callable[[str], bool] = lambda robot: True
+) -> None:
+    """Run the swarm with gates that report rest as soon as they are told to hold."""
+    for _ in range(int(seconds * 10)):
+        for robot in filter(gates, swarm.robots):
+            told = swarm.outputs(robot, StopNotification)
+            if swarm.world.up(robot):
+                order = told[-1].order if told else None
+                hold = (order.incarnation, order.hold) if order else (0, 0)
+                at_rest = order is None or order.held
+                motion = Motion.AT_REST if at_rest else Motion.STOPPING
+                swarm.world.put(robot, GateUpdate(*hold, motion, SECOND))
+        swarm.run(0.1)
