@@ -23,7 +23,7 @@ from bench.rows import percentile
 from swarm_consensus.msg import Belief
 
 SETTLE_S = 3
-# A multiple of the periods of DDS's announcements: 1 to 4 s.
+# Divisible by each DDS announcement period (1 to 4 s), so that only whole periods are counted.
 IDLE_S = 12
 WRITES = 100
 BELIEF_HZ = 5
@@ -54,7 +54,7 @@ def without_subjects(robots: int, format_max: int, write: bool) -> tuple[Traffic
             return idle, None
         with client_on(hosts, 0, leader) as call:
             call(_put, 10)
-            # The client's discovery takes seconds, and its announcements go on.
+            # Wait for the client's discovery, and include its announcements in the baseline.
             time.sleep(SETTLE_S)
             base = _traffic(hosts)
             before, began = sent(hosts, 0), time.monotonic()

@@ -9,8 +9,8 @@ If every robot hears its neighbours, the ring connects all. A robot with a neigh
 but out of range is *searching*: it talks to everybody in range, and they add it to their peers.
 A rare broadcast finds robots that are not known to be alive.
 
-Congestion looks like failures, whose news would cause more congestion. So membership news and
-broadcast heartbeats share a rate limit, of which each robot has an equal part (as in RTCP).
+Congestion causes false suspicions, and gossip about them adds to the congestion. So membership
+gossip and broadcast heartbeats are rate-limited, with an equal share for each robot (as in RTCP).
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ STRETCH_ROBOTS = 10
 # The rate limit of the whole swarm, and the approximate sizes that count against it.
 NEWS_BYTES_PER_SECOND = 600_000
 FRAME_BYTES, CLAIM_BYTES = 200, 30
-# The burst of one robot: enough for an accusation and its end, each to all robots.
+# Burst size of one robot: enough to broadcast a suspicion and then its outcome.
 BURST_BROADCASTS = 2
 
 
@@ -126,7 +126,7 @@ class Overlay:
         return self._paid_at_ns > now_ns + max(SECOND, burst_ns)
 
     def spend(self, to: Collection[str], claims: int, now_ns: int) -> None:
-        """Count a frame with some claims against the rate limit; to (): all robots."""
+        """Charge one gossip frame to the rate limit. An empty `to` means a broadcast."""
         size = (len(to) or self._size) * (FRAME_BYTES + claims * CLAIM_BYTES)
         self._paid_at_ns = max(self._paid_at_ns, now_ns) + self._duration_ns(size)
 
@@ -150,7 +150,7 @@ class Overlay:
         reported, self._reported = self._reported, searching or isolated
         to_all = (isolated or self._beats % every == 0) and not self.throttled(now_ns)
         if to_all:
-            # An isolated robot has no audience, so its other messages go to all too.
+            # An isolated robot also broadcasts Reachability and its gossip: about three frames.
             for _ in range(3 if isolated else 1):
                 self.spend((), 0, now_ns)
         to_all |= self.large and not self.audience

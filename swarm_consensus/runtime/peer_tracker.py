@@ -38,8 +38,8 @@ PRESENCES_A_TIMEOUT = 3
 IMPOSTOR_FRAMES = 2
 # Signs of life, and questions about them, in the time that a robot listens for its name.
 PROBES = 8
-# A probe goes to all robots. So many that start together slow down to one probe in this time
-# among them, as in RTCP (RFC 3550, 6.3), and each listens until it has sent PROBES_MIN.
+# Name probes are broadcasts. Robots that start together share a rate of one probe per
+# PROBE_SPACING_NS, as in RTCP (RFC 3550, 6.3). Each still sends at least PROBES_MIN.
 PROBE_SPACING_NS, PROBES_MIN = 20_000_000, 3
 # A robot that hears nobody at all waits so many times longer: nobody could tell it yet.
 LONELY_PROBES = 4
@@ -208,8 +208,8 @@ class PeerTracker:
             self.direct = not self._legacy
         if self._isolation or self.deaf:
             said = {r: at for r, at in self._isolation.items() if now_ns - at[1] <= timeout_ns}
-            # One that is already suspected or dead gets no time to hear something.
             lasting = {r for r, (first, last) in said.items() if last - first >= timeout_ns}
+            # An isolated robot that is already suspected or dead gets no grace period.
             deaf = frozenset(lasting | (said.keys() - self.certain))
             self._changes += deaf != self.deaf
             self._isolation, self.deaf = said, deaf
@@ -307,7 +307,7 @@ class PeerTracker:
 
     def _probe_turn(self, period_ns: int, now_ns: int) -> bool:
         """Return whether a probe may leave, given how many other robots probe."""
-        # The nonce spreads the robots evenly between half and one and a half times the interval.
+        # Jitter of 0.5 to 1.5, taken from the nonce, keeps robots from probing at the same time.
         interval_ns = len(self._probes) * PROBE_SPACING_NS * (50 + self._boot[1] % 100) // 100
         if self._probes_sent and interval_ns > period_ns and now_ns < self._probed_ns + interval_ns:
             self.presence_due_ns = self._probed_ns + interval_ns

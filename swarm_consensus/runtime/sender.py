@@ -110,7 +110,7 @@ class Sender:
         # A commit index on its way to the followers, in a message of its own unless an append that
         # leaves soon tells it: that halves the messages of a robot that proposes one by one.
         self.notice: Send | None = None
-        # Appends for many learners. They leave after the step, so that its answers go first.
+        # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
 
     @property

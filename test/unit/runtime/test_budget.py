@@ -29,7 +29,7 @@ LABELS = tuple(f'label_{n}' for n in range(200))
 
 
 class Radio(Observer):
-    """What went on the air: when, from whom, to whom, how many bytes, and which messages."""
+    """Records the time, sender, receiver, size and messages of each transmitted frame."""
 
     def __init__(self) -> None:
         self.frames: list[tuple[int, str, str, int]] = []
@@ -43,7 +43,7 @@ class Radio(Observer):
             cost = wire_bytes(len(robot), len(header.to), len(batch), len(signature))
             found = list(self._reader.messages(frame))
             self.messages += [(now_ns, robot, *each) for each in found]
-            # Only radio_bytes_per_second counts acknowledgements.
+            # Acknowledgements do not count against bytes_per_second.
             if not isinstance(found[0][1], PieceAck):
                 self.frames.append((now_ns, robot, direct_receiver(header), cost))
 
@@ -54,7 +54,7 @@ class Radio(Observer):
         ]  # fmt: skip
 
     def rate(self, robot: str, to: str, since_ns: int, until_ns: int) -> float:
-        """Bytes a second from one robot to another in a span of time."""
+        """Return the bytes per second that one robot sent to another in an interval."""
         sizes = [
             size for at_ns, sender, receiver, size in self.frames
             if sender == robot and receiver in ('', to) and since_ns <= at_ns < until_ns

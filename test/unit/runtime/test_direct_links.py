@@ -132,6 +132,6 @@ def test_the_radio_budget_limits_all_copies_together(format_max):
     before = swarm.world.network.bytes_by[leader]
     statuses = write(swarm, leader, 200, 2_000, 0.04)
     assert {Status.DECIDED, Status.REFUSED} <= statuses
-    # Ten seconds, and the burst of one.
+    # The budget allows 10 s at the rate, plus a burst of 1 s.
     assert 5 * rate < swarm.world.network.bytes_by[leader] - before <= 11 * rate
     assert swarm.leader == leader

@@ -1,4 +1,4 @@
-"""The figures of a link are those of its path, and are absent until they are measured."""
+"""LinkMeter measures loss, round-trip time and lag, and reports None until it has samples."""
 
 from __future__ import annotations
 

@@ -26,7 +26,7 @@ PIECE = 1_000
 
 
 class Path:
-    """A lane over a path with loss, duplicates, a delay of 1 to 3 ms and a largest datagram."""
+    """Both ends of a lane, joined by a link with loss, duplication, jitter and a size limit."""
 
     def __init__(self, seed=1, loss=0.0, duplication=0.0, bytes_max=60_000, jitter_ms=2):
         self.random = Random(seed)

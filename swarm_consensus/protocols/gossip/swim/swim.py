@@ -52,7 +52,7 @@ class Swim:
 
     :param config: settings.
     :param random: its stream must differ from robot to robot and from boot to boot.
-    :ivar throttled: set by the caller; news waits, and only neighbours are told of accusations.
+    :ivar throttled: set by the caller; delays gossip, and warns only accused neighbours.
     """
 
     def __init__(self, config: SwimConfig, random: Random) -> None:
