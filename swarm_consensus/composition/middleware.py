@@ -61,7 +61,8 @@ ANNOUNCEMENT_S_EACH = 0.1
 # stretched to keep them at this rate. Larger swarms use multicast instead, although Wi-Fi does not
 # repeat it: a longer period would keep clients waiting, and come too close to the lease of 20 s.
 ANNOUNCEMENTS_PER_S = 100
-UNICAST_ROBOTS_MAX = 20
+UNICAST_ROBOTS_MAX = 16
+UNICAST_ANNOUNCEMENT_S_MAX = 4.0
 # A leader gets frames from all robots at once, and all topics share one socket. The default buffer
 # holds about 90 full packets. The kernel grants at most net.core.rmem_max.
 RECEIVE_BUFFER_BYTES = 4 << 20
@@ -334,7 +335,8 @@ def _discovery(network: Network, robots: int) -> str:
         if robots > UNICAST_ROBOTS_MAX and network.discovery == 'subnet' and not peers:
             text += '        <avoid_builtin_multicast>false</avoid_builtin_multicast>\n'
         elif not _stays_here(network):
-            period_s = max(period_s, min(robots, UNICAST_ROBOTS_MAX) ** 2 / ANNOUNCEMENTS_PER_S)
+            stretched_s = min(robots**2 / ANNOUNCEMENTS_PER_S, UNICAST_ANNOUNCEMENT_S_MAX)
+            period_s = max(period_s, stretched_s)
         whole, part = divmod(round(period_s * 1e9), 1_000_000_000)
         text += (
             '        <discovery_config>\n          <leaseAnnouncement>\n'

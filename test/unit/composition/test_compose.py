@@ -547,7 +547,8 @@ def test_who_is_out_of_reach_holds_nobody_up(
     [
         ('{discovery: subnet}', 2, ('1', '0'), ['1.0 s']),
         ('{discovery: subnet}', 10, ('1', '0'), ['1.0 s']),
-        ('{discovery: subnet}', 20, ('4', '0'), ['2.0 s']),
+        ('{discovery: subnet}', 15, ('2', '250000000'), ['1.5 s']),
+        ('{discovery: subnet}', 20, ('2', '0'), ['2.0 s']),
         ('{discovery: subnet, static_peers: [10.0.0.2]}', 100, ('4', '0'), ['3.0 s']),
         ('{discovery: subnet}', 100, ('3', '0'), ['3.0 s']),
         # Where nothing is sent to other hosts; Cyclone DDS answers newcomers again.
@@ -577,7 +578,7 @@ def test_the_more_robots_the_more_seldom_each_announces_itself(
     (period,) = (n for n in profile.iter() if n.tag.endswith('leaseAnnouncement'))
     assert tuple(node.text for node in period) == said
     multicast = [n.text for n in profile.iter() if n.tag.endswith('avoid_builtin_multicast')]
-    assert multicast == (['false'] if (network, robots) == ('{discovery: subnet}', 100) else [])
+    assert multicast == (['false'] if network == '{discovery: subnet}' and robots > 16 else [])
     uri = ElementTree.fromstring(consensus.environment['CYCLONEDDS_URI'])
     assert [node.text for node in uri.findall('Domain/Discovery/SPDPInterval')] == cyclone
     # What meets nobody on other robots says no more than DDS has it say.
