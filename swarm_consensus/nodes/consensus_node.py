@@ -350,12 +350,13 @@ class ConsensusNode(ManagedNode):
     # -- from the runtime, in its thread ----------------------------------------------------------
 
     def _deliver(self, outputs: list[Output]) -> None:
+        notices = []
         for output in outputs:
             part = self._part_of.get(type(output))
             if part is not None:
                 part.deliver(output)
             elif isinstance(output, Notice):
-                self._log(output)
+                notices.append(output)
             elif isinstance(output, (NameTaken, Outdated)):
                 self._failed(StartError(output.reason))
             elif isinstance(output, BeginAgain):
@@ -365,6 +366,9 @@ class ConsensusNode(ManagedNode):
                     self.executor.create_task(self._begin_again)
             else:
                 self._requests.respond(output)
+        # Logging can block, so it must not delay a stop or a decision.
+        for notice in notices:
+            self._log(notice)
 
     def _log(self, notice: Notice) -> None:
         # A line for each: rclpy ties each calling line to one severity for ever.

@@ -1,8 +1,8 @@
 """
 Stopping all robots: what people ask for at one robot, what it says to the others, and its gate.
 
-A stop holds here at once. Then it leaves for the others, and only then it goes to the disk, which
-may be slow; until it is there, the robot does not say that it is at rest.
+A new stop goes to the gate and to the other robots first. It is written to the disk, which may be
+slow, in a later step; until then the robot does not report that it is at rest.
 """
 
 from __future__ import annotations
@@ -33,6 +33,7 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import NEVER, Feature
+from swarm_consensus.runtime.formats import known_format
 from swarm_consensus.runtime.proposals import OperationKind
 from swarm_consensus.runtime.reach import NUMBER_BASE
 from swarm_consensus.runtime.stop_events import (
@@ -49,6 +50,7 @@ from swarm_consensus.runtime.stop_records import kept_stops, stops_record
 from swarm_consensus.runtime.stop_routes import StopRoutes
 from swarm_consensus.runtime.wire import FORMATS
 from swarm_consensus.storage import StorageFull
+from swarm_consensus.transport.frame import DIRECT_FORMAT
 from swarm_consensus.transport.guard import Receipt
 
 # How long an answer about the motion of a robot counts, and how long that robot then stays at rest.
@@ -130,6 +132,7 @@ class StopFeature(Feature):
         self._released = 0
         self._told: StopNotification | None = None
         self._disk_full = False
+        self._new_stop = False
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
 
@@ -154,7 +157,7 @@ class StopFeature(Feature):
         elif isinstance(request, StopRequest):
             if request.stop and not self._is_repeated(request.request_id):
                 stop = self.fleet.stop()
-                outputs.append(Notice(f'all robots are to stop: {stop.name}', warning=True))
+                self._announce(f'all robots are to stop: {stop.name}', outputs)
             first = self.fleet.ask()
             since = first if request.stop else 0
             self._waiting[request.key] = now_ns + request.timeout_ns, since
@@ -272,8 +275,13 @@ class StopFeature(Feature):
         self.fleet.receive(message, members)
         for stop in self.fleet.stops if self.fleet.unkept else ():
             if stop not in known:
-                outputs.append(Notice(f'this robot stops: {stop.name}', warning=True))
+                self._announce(f'this robot stops: {stop.name}', outputs)
         self._tell(outputs)
+
+    def _announce(self, text: str, outputs: list[Output]) -> None:
+        outputs.append(Notice(text, warning=True))
+        # Older formats write in the same step, so that their recordings replay unchanged.
+        self._new_stop = known_format(self._config) >= DIRECT_FORMAT
 
     def look_around(self) -> None:
         """Say again which stops hold: a robot is there that was away."""
@@ -318,6 +326,7 @@ class StopFeature(Feature):
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Take over releases, tell the others what is new, and keep it."""
         fleet = self.fleet
+        new_stop, self._new_stop = self._new_stop, False
         releases = self._state.of(StopReleases)
         if releases.changes != self._released:
             self._released = releases.changes
@@ -332,7 +341,7 @@ class StopFeature(Feature):
             if all(each.motion in wanted or each.reason == _GUEST for each in robots):
                 self._answer(key, robots, outputs)
         if (fleet.talks or ticked) and self._shared:
-            if ticked and fleet.unkept:
+            if ticked and fleet.unkept and not new_stop:
                 self._keep(outputs)
             news = fleet.take_news(ticked)
             if news is not None:

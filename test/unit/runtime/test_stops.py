@@ -244,3 +244,15 @@ def test_a_guest_is_never_said_to_be_at_rest_and_its_gate_opens() -> None:
     assert 'guest' in of_member.robots[-1].reason and not of_member.all_at_rest
     assert of_guest.robots[-1].motion is not None
     assert swarm.outputs('scout', StopNotification)[-1].order.held
+
+
+def test_a_new_stop_reaches_the_gate_before_the_disk() -> None:
+    fleet = Fleet()
+    runtime = fleet.swarm.world.runtime('r1')
+    # With a tick due, which is when a stop is written.
+    fleet.swarm.world.now_ns += SECOND // 20
+    outputs = runtime.step([StopRequest(1, True, SECOND)])
+    assert [each.order.held for each in outputs if isinstance(each, StopNotification)] == [True]
+    assert runtime.feature(StopFeature).fleet.unkept
+    fleet.run(0.1)
+    assert not runtime.feature(StopFeature).fleet.unkept
