@@ -48,6 +48,9 @@ class BeliefOutput:
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
 
+    def prepare(self, arrival: Arrival) -> None:
+        """Do nothing: the result depends on the frame alone."""
+
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """See InferenceOutput."""
         log_likelihood = self._rule.apply(answer)

@@ -50,6 +50,9 @@ class DetectionOutput:
             Image, 'detections_image', QoSProfile(depth=1), qos_overriding_options=overriding()
         )
 
+    def prepare(self, arrival: Arrival) -> None:
+        """Do nothing: the result depends on the frame alone."""
+
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """See InferenceOutput."""
         model = loaded.model

@@ -413,7 +413,8 @@ class InferenceNode(ManagedNode):
     def process(self, arrival: Arrival) -> None:
         """Take one frame all the way: model input, run, publication."""
         loaded = self._loaded
-        assert loaded is not None
+        assert loaded is not None and self._output is not None
+        self._output.prepare(arrival)
         begun = time.perf_counter()
         try:
             loaded.sensor.write(arrival.message)
@@ -431,7 +432,6 @@ class InferenceNode(ManagedNode):
         done = time.perf_counter()
         self._preprocess.add(written - begun)
         self._run.add(done - written)
-        assert self._output is not None
         try:
             latency = self._output.publish(arrival, loaded, answer)
         except NonFiniteOutputError as error:

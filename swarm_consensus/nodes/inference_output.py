@@ -44,6 +44,9 @@ class InferenceOutput(Protocol):
 
     unit: str
 
+    def prepare(self, arrival: Arrival) -> None:
+        """Note that the model starts on this frame; called in the thread that runs it."""
+
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """
         Publish what a model answered; called in the thread that runs it.
