@@ -133,6 +133,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'scikit-learn >= 1.4',
         'threadpoolctl >= 3.2',
     ),
+    # `swarm feed`: video files and webcams, recordings.
+    'feed': ('av >= 14', 'rosbags >= 0.11'),
     # `swarm log export` to Kafka.
     'kafka': ('confluent-kafka >= 2.16',),
     # Memories that are found by their meaning; 1.0 has another interface.
@@ -141,6 +143,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
     'test': (
+        'av >= 14',
         'colcon-bash >= 0.5',
         'colcon-cmake >= 0.2.28',
         'colcon-library-path >= 0.2.1',
@@ -157,6 +160,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'pytest >= 8.0',
         'pytest-timeout >= 2.3',
         'pytest-xdist >= 3.6',
+        'rosbags >= 0.11',
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',
         'types-PyYAML >= 6.0',

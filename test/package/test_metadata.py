@@ -159,7 +159,7 @@ def test_every_import_of_the_package_is_a_requirement_of_the_wheel(
     prefix = 'ros-jazzy-' if ros == 'jazzy' else 'ros-'
     extras = requirements.extras(ros)
     optional = extras['demo'] + extras['sim'] + extras['train'] + extras['view']
-    optional += extras['agents'] + extras['recall']
+    optional += extras['agents'] + extras['feed'] + extras['recall']
     declared = names(requirements.runtime(ros) + optional + extras['kafka'])
     declared |= GENERATED
     # Comes only with a ROS 2 installation; what imports it says so.
@@ -184,6 +184,8 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     extras = requirements.extras('kilted')
     demo = names(extras['demo'] + extras['sim'] + extras['train'] + extras['view'])
     demo |= names(extras['agents'] + extras['recall'])
+    # `swarm feed` plays files at a desk.
+    demo |= names(extras['feed'])
     # The export to Kafka runs at a site.
     demo |= {name.replace('-', '_') for name in names(extras['kafka'])}
     missing = {
