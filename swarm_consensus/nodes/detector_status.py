@@ -1,0 +1,59 @@
+"""
+What a detector reports on /diagnostics about its recent results.
+
+Viewers use this summary instead of `detections`, whose traffic grows with the frame rate.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Sequence
+import threading
+import time
+
+RATE, AGE, DETECTIONS = 'rate_hz', 'result_age_s', 'last_detections'
+RESULTS_AVERAGED = 10
+LABELS_SHOWN = 8
+
+
+class RecentResults:
+    """The rate of a detector and its newest result; safe to use from several threads."""
+
+    def __init__(self) -> None:
+        self._lock = threading.Lock()
+        self._times_s: deque[float] = deque(maxlen=RESULTS_AVERAGED)
+        self._newest: tuple[Sequence[str], Sequence[float]] = ((), ())
+
+    def add(self, labels: Sequence[str], scores: Sequence[float]) -> None:
+        """Note the label and score of each detection in one image."""
+        with self._lock:
+            self._times_s.append(time.monotonic())
+            self._newest = labels, scores
+
+    def values(self) -> dict[str, str]:
+        """Return the values for the diagnostic status; they are empty until they are measured."""
+        with self._lock:
+            times_s, (labels, scores) = list(self._times_s), self._newest
+        values = dict.fromkeys((RATE, AGE, DETECTIONS), '')
+        if times_s:
+            age_s = time.monotonic() - times_s[-1]
+            values |= {AGE: f'{age_s:.1f}', DETECTIONS: summary(labels, scores)}
+            if len(times_s) > 1:
+                period_s = (times_s[-1] - times_s[0]) / (len(times_s) - 1)
+                # The rate falls while a result is overdue.
+                values[RATE] = f'{1.0 / max(period_s, age_s, 1e-6):.3g}'
+        return values
+
+
+def summary(labels: Sequence[str], scores: Sequence[float]) -> str:
+    """Return each label with its count and its best score, as in `2 cat 0.99, couch 0.87`."""
+    by_label: dict[str, list[float]] = {}
+    for label, score in sorted(zip(labels, scores, strict=True), key=lambda pair: -pair[1]):
+        by_label.setdefault(label, []).append(score)
+    parts = [
+        f'{len(found)} {label} {found[0]:.2f}' if len(found) > 1 else f'{label} {found[0]:.2f}'
+        for label, found in by_label.items()
+    ]
+    if len(parts) > LABELS_SHOWN:
+        parts[LABELS_SHOWN:] = [f'{len(parts) - LABELS_SHOWN} more labels']
+    return ', '.join(parts) or 'nothing'
