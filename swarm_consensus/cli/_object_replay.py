@@ -5,14 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.nodes.object_messages import object_name
+from swarm_consensus.nodes.object_pages import decode_page
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
 from swarm_consensus.recording.replay import ObjectPage
-from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
-
-PAGES: Codec[Page] = Codec({1: Page})
 
 
 def last_map(pages: Iterable[ObjectPage]) -> list[str]:
@@ -23,7 +20,7 @@ def last_map(pages: Iterable[ObjectPage]) -> list[str]:
     objects = ObjectMap(MapSettings('', robots), 1)
     for each in pages:
         try:
-            page = PAGES.decode(each.page)
+            page = decode_page(each.page)
             stamp_ns = page.stamp_us * 1000
             objects.receive(each.robot, each.incarnation, each.number, page, stamp_ns)
         except (MalformedError, PerceptionError):

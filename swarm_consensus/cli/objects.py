@@ -37,7 +37,7 @@ def cells(each: MapObject) -> tuple[str, ...]:
         each.id,
         each.label or '?',
         f'{each.probabilities[0]:.2f}' if each.probabilities else '',
-        *(f'{coordinate:.2f}' for coordinate in each.position),
+        *(f'{coordinate:.3f}' for coordinate in each.position),
         f'{speed:.2f}' if speed else '-',
         ', '.join(each.voters),
         ', '.join(each.aliases),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.nodes.object_messages import object_name
+from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.matching import Objects
 from swarm_consensus.runtime.task_object_events import ObjectPlace, ObjectPlacesUpdate
 
@@ -12,10 +13,11 @@ PERIOD_S, MOVED_M = 0.5, 0.1
 
 
 class ObjectPlaces:
-    """Finds out when there is something to tell: not for every sight of every object."""
+    """Reports a change of ids at once, and movements at most every PERIOD_S."""
 
     def __init__(self) -> None:
         self._told: dict[str, ObjectPlace] = {}
+        self._identities: tuple[Identity, ...] = ()
         self._due_s = -math.inf
 
     def news(self, objects: Objects | None, now_s: float) -> ObjectPlacesUpdate | None:
@@ -24,9 +26,9 @@ class ObjectPlaces:
 
         :param now_s: of a steady clock.
         """
-        if now_s < self._due_s or objects is None:
+        if objects is None or (now_s < self._due_s and objects.identities == self._identities):
             return None
-        self._due_s = now_s + PERIOD_S
+        self._identities, self._due_s = objects.identities, now_s + PERIOD_S
         places = {}
         for identity, position in zip(
             objects.identities, objects.positions.tolist(), strict=True

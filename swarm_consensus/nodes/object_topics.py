@@ -32,6 +32,7 @@ from swarm_consensus.nodes.object_messages import (
     detections_to_serialized,
     map_to_serialized,
 )
+from swarm_consensus.nodes.object_pages import decode_page, encode_page
 from swarm_consensus.nodes.object_places import ObjectPlaces
 from swarm_consensus.nodes.object_sightings import sightings_of
 from swarm_consensus.nodes.track_topics import TRACKS, TrackTopics
@@ -42,19 +43,21 @@ from swarm_consensus.perception.object_map.frames import FrameName
 from swarm_consensus.perception.object_map.identities import Remembered
 from swarm_consensus.perception.object_map.matching import Objects
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
 from swarm_consensus.perception.tracking import FrameTracks
 from swarm_consensus.perception.transforms import is_named
 from swarm_consensus.runtime.driver import Driver
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.runtime.object_events import (
+    WIDE_PAGE_FORMAT,
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
 from swarm_consensus.runtime.subject_events import DecisionReadRequest
-from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
 
 if TYPE_CHECKING:
     from swarm_consensus.nodes.object_pictures import ObjectPictures
 
-PAGES: Codec[Page] = Codec({1: Page})
 # How long pages that follow closely upon others wait, to be matched together; and how often this
 # robot looks for news of its own.
 PERIOD_S, REPEAT_NS = 0.05, 500_000_000
@@ -76,12 +79,16 @@ NO_MAP = (
     'the tracks of this robot are not shared: /tf has no `map` above `odom`. Start a localization, '
     'or set `map_from_objects: true`; in `swarm sim` set `simulation: {map_frame: map}`'
 )
+OLD_FORMAT = (
+    'the tracks of this robot are not shared: coordinates beyond 2,147 km need format '
+    f'{WIDE_PAGE_FORMAT}. Update all robots and unset `format_max`, or move the origin of the map'
+)
 
 
 class ObjectTopics(TrackTopics):
     """The part of the node for what this robot sees, and what it knows of from the others."""
 
-    outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification,)
+    outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification, WidePagesNotification)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -115,6 +122,7 @@ class ObjectTopics(TrackTopics):
         self._places = ObjectPlaces()
         self._doubts: dict[str, str] = {}
         self._page_s = 0.0
+        self._wide_pages_wait = False
         self._share_timer: Timer | None = None
         self._remember = context.remember
         self._sightings = Sightings(config.robot)
@@ -133,6 +141,7 @@ class ObjectTopics(TrackTopics):
         self._begun, self._remembered = False, None
         self._memory = ObjectMemory(self._node.get_logger().warning)
         self._came.clear()
+        self._wide_pages_wait = False
         self._known = self._told = None
         self._mapped = NOTHING_YET
         self._places = ObjectPlaces()
@@ -164,7 +173,7 @@ class ObjectTopics(TrackTopics):
         return self._begun
 
     def _new_map(self, remembered: tuple[Remembered, ...], frame: FrameName) -> ObjectMap:
-        return ObjectMap(self._settings, 1, remembered, frame)
+        return ObjectMap(self._settings, 1, remembered, frame, self._problems)
 
     def end(self) -> None:
         """Share no more."""
@@ -178,8 +187,11 @@ class ObjectTopics(TrackTopics):
             self._memory.close()
             self._memory = None
 
-    def deliver(self, output: ObjectPageNotification) -> None:
-        """Keep a page of another robot until there is time for it."""
+    def deliver(self, output: ObjectPageNotification | WidePagesNotification) -> None:
+        """Keep a page of another robot until there is time for it, or note that ours wait."""
+        if isinstance(output, WidePagesNotification):
+            self._wide_pages_wait = output.waiting
+            return
         self._came.append(output)
         self._hasten()
 
@@ -220,8 +232,10 @@ class ObjectTopics(TrackTopics):
         now_ns = self._node.get_clock().now().nanoseconds
         pages = self._map.publish(known.tracks, known.stamp_ns, now_ns, self._pose())
         self._told_ns = now_ns
+        if self._wide_pages_wait:
+            self._problems.add(PerceptionError('old_format', OLD_FORMAT))
         if pages and self._driver is not None:
-            encoded = tuple((number, PAGES.encode(page)) for number, page in pages)
+            encoded = tuple((number, encode_page(page)) for number, page in pages)
             self._driver.put(ObjectPagesUpdate(encoded))
             self._hasten()
         if self._labels is not None and self._driver is not None:
@@ -256,7 +270,7 @@ class ObjectTopics(TrackTopics):
         while self._came:
             came = self._came.popleft()
             try:
-                page = PAGES.decode(came.page)
+                page = decode_page(came.page)
                 self._map.receive(came.robot, came.incarnation, came.number, page, now_ns)
             except MalformedError as error:
                 self._problems.add(PerceptionError('bad_page', f'{came.robot}: {error}'))
@@ -265,6 +279,10 @@ class ObjectTopics(TrackTopics):
         if self._known is not None and abs(now_ns - self._told_ns) >= REPEAT_NS:
             self._tell(self._known)
         objects = self._map.objects()
+        # The runtime must know an object before a user can ask for a task at it.
+        places = self._places.news(objects, time.monotonic())
+        if places is not None and self._driver is not None:
+            self._driver.put(places)
         listeners = self._objects.get_subscription_count()
         # Who comes late hears how things stand, although they stand still.
         news = objects is not self._told or listeners > self._listeners
@@ -278,9 +296,6 @@ class ObjectTopics(TrackTopics):
                 self._told = objects
                 self._warn()
         self._publish_map(objects)
-        places = self._places.news(objects, time.monotonic())
-        if places is not None and self._driver is not None:
-            self._driver.put(places)
         if self._memory is not None:
             self._memory.save(self._map.remembered(), time.monotonic(), self._map.frame)
         self._look_at_decisions(objects)

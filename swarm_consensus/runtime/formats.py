@@ -25,7 +25,7 @@ from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
 # 1 is that of the first release. A kind that comes with a newer one stands in wire.FORMATS.
-NEWEST_FORMAT = 14
+NEWEST_FORMAT = 15
 # Key of the request by which this robot proposes it; those of users are not negative.
 PROPOSAL = -2
 

@@ -11,13 +11,21 @@ from swarm_consensus.protocols.fusion.messages import Item
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import Feature
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.runtime.object_events import (
+    WIDE_PAGE_FORMAT,
+    WIDE_PAGE_KIND,
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
 
 NAME = 'objects'
 # The format that brought them.
 FORMAT = 4
 PAGES_MAX = 64
 PAGE_BYTES_MAX = 8_192
+# MessagePack: an array of two items, and the kind.
+WIDE_PREFIX = bytes((0x92, WIDE_PAGE_KIND))
 
 
 class ObjectFeature(Feature):
@@ -37,6 +45,7 @@ class ObjectFeature(Feature):
         self._dropped = core.deciding.dropped
         # The newest of each number, until all robots know what it is.
         self._held: dict[int, bytes] = {}
+        self._wide_waiting = False
         self._came: list[ObjectPageNotification] = []
 
     def handle(self, request: ObjectPagesUpdate, now_ns: int, outputs: list[Output]) -> None:
@@ -48,9 +57,12 @@ class ObjectFeature(Feature):
         outputs += self._came
         self._came.clear()
         if self._held and self._state.format >= FORMAT:
-            for number, page in self._held.items():
-                self._carried.put(NAME, str(number), page)
-            self._held.clear()
+            for number, page in tuple(self._held.items()):
+                if self._state.format >= WIDE_PAGE_FORMAT or not page.startswith(WIDE_PREFIX):
+                    self._carried.put(NAME, str(number), self._held.pop(number))
+            if self._wide_waiting != bool(self._held):
+                self._wide_waiting = bool(self._held)
+                outputs.append(WidePagesNotification(self._wide_waiting))
 
     def _take(self, item: Item) -> bool:
         number = item.topic.rpartition('/')[2]

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.perception.detections import FieldOfView
+from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.object_map.absences import Absences, Sight
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.association import AssociationSettings
@@ -35,10 +36,13 @@ from swarm_consensus.perception.object_map.frames import (
 from swarm_consensus.perception.object_map.identities import Names, Remembered
 from swarm_consensus.perception.object_map.matching import Matched, Objects, match
 from swarm_consensus.perception.object_map.pages import (
+    COORDINATE_MAX,
+    COORDINATE_MAX_M,
     LENGTH_M,
     Page,
     Placement,
     check,
+    in_range,
     reports,
 )
 from swarm_consensus.perception.object_map.publisher import Publisher, PublisherSettings
@@ -53,6 +57,7 @@ LATELY_NS = SECOND // 5
 TOGETHER_NS = SECOND
 # How many of an object's standard deviations away it may come back.
 BACK = 4.0
+RANGE = f'coordinates up to {COORDINATE_MAX_M:g} m can be shared'
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +96,7 @@ class ObjectMap:
     :param boot: larger than at all boots before.
     :param remembered: what `remembered` gave in the boot before.
     :param frame: the common frame that these are in.
+    :param problems: counts the tracks and poses of this robot that a page cannot hold.
     """
 
     def __init__(
@@ -99,7 +105,9 @@ class ObjectMap:
         boot: int,
         remembered: Sequence[Remembered] = (),
         frame: FrameName = (0, ''),
+        problems: Problems | None = None,
     ) -> None:
+        self._problems = Problems() if problems is None else problems
         self._settings = settings
         self._boot = boot
         self._team = TeamTracks()
@@ -212,6 +220,10 @@ class ObjectMap:
         :param frame: number of its own frame, from 1 on; a greater one with each new frame.
         :param placed: where that is in the common frame; None: the robot does not know it yet.
         """
+        if placed is not None and max(map(abs, placed.shift)) > COORDINATE_MAX:
+            text = f'the origin of this robot is at {way_of(placed).shift.tolist()}; {RANGE}'
+            self._problems.add(PerceptionError('pose_out_of_range', text))
+            placed = None
         if (frame, placed) == (self._frame, self._placed):
             return
         if placed is not None and frame_name(placed) != self._named_in:
@@ -270,6 +282,7 @@ class ObjectMap:
         """
         self._now_ns = now_ns
         self._forget_silent()
+        tracks, pose = self._in_range(tracks, pose)
         mates = self._mates.among(tracks, self._ways_here())
         keep = (tracks.existence >= self._settings.existence_min) & ~mates
         shown = tracks if keep.all() else _some(tracks, keep)
@@ -298,6 +311,20 @@ class ObjectMap:
         for number in self._returned.keys() & (told | (self._returned.keys() - self._ids.keys())):
             del self._returned[number]
         return pages
+
+    def _in_range(self, tracks: Tracks, pose: Sequence[float]) -> tuple[Tracks, Sequence[float]]:
+        """Return the tracks and the pose without those that a page cannot hold, and count these."""
+        good = in_range(tracks)
+        if not good.all():
+            first = tracks.states[good.argmin(), :3].tolist()
+            text = f'the track at {first} is too far away, too fast or too uncertain; {RANGE}'
+            self._problems.add(PerceptionError('out_of_range', text), int((~good).sum()))
+            tracks = _some(tracks, good)
+        if not all(abs(each) <= COORDINATE_MAX_M for each in pose):
+            text = f'this robot is at {list(pose[:3])}; {RANGE}'
+            self._problems.add(PerceptionError('pose_out_of_range', text))
+            pose = ()
+        return tracks, pose
 
     def _ask_again(self, seen: set[int]) -> None:
         """Let the others say what things are that have moved unseen, and are seen again."""

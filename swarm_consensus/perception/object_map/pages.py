@@ -11,6 +11,7 @@ Numbers are small integers, so that a track takes some 30 bytes on the wire.
 
 from __future__ import annotations
 
+import math
 from typing import Annotated, Any
 
 import numpy as np
@@ -29,11 +30,14 @@ DENIED_MAX = 256
 ALIASES_MAX = 8
 LABELS_PER_TRACK = 3
 ID_MAX = 2**31 - 1
-# 1 mm; a place farther than 2,000 km from the origin is no place in a map.
 LENGTH_M = 1e-3
 SIZE_M = 1e-2
 LENGTH_MAX = 2**31 - 1
 _FAR = Bounds(minimum=-LENGTH_MAX - 1, maximum=LENGTH_MAX)
+# Coordinates reach as far as those of tasks, well beyond UTM and ECEF. A float64 resolves 0.1 um
+# there.
+COORDINATE_MAX = 10**12
+COORDINATE_MAX_M = COORDINATE_MAX * LENGTH_M
 # Angles are in steps of 1e-6 rad: with more, a place 50 m away would be centimetres off.
 ANGLE_RAD = 1e-6
 # Standard deviations are 1 mm times a power: steps of 6 %, up to 1.6 km.
@@ -46,6 +50,7 @@ ODDS_STEP, ODDS_MAX = 0.125, 120
 SHARE_MAX = 100
 
 Length = Annotated[int, _FAR]
+Coordinate = Annotated[int, Bounds(minimum=-COORDINATE_MAX, maximum=COORDINATE_MAX)]
 Deviation = Annotated[int, Bounds(maximum=DEVIATION_MAX)]
 ObjectId = Annotated[int, Bounds(minimum=1, maximum=ID_MAX)]
 
@@ -70,7 +75,7 @@ class TrackReport:
 
     number: int
     seen_ms: int
-    position: tuple[Length, Length, Length]
+    position: tuple[Coordinate, Coordinate, Coordinate]
     deviations: tuple[Deviation, Deviation, Deviation]
     skews: tuple[Length, Length, Length]
     size: Annotated[tuple[Length, ...], Bounds(length_max=3)]
@@ -113,7 +118,7 @@ class Placement:
     founded_us: int
     founder: str
     since_us: int
-    shift: tuple[Length, Length]
+    shift: tuple[Coordinate, Coordinate]
     heading: Length
     deviation: Length
     turn_deviation: Length
@@ -138,16 +143,38 @@ class Page:
     stamp_us: int
     labels: Annotated[tuple[str, ...], Bounds(length_max=TRACKS_PER_PAGE * LABELS_PER_TRACK)] = ()
     tracks: Annotated[tuple[TrackReport, ...], Bounds(length_max=TRACKS_PER_PAGE)] = ()
-    pose: Annotated[tuple[Length, ...], Bounds(length_max=4)] = ()
+    pose: Annotated[tuple[Coordinate, ...], Bounds(length_max=4)] = ()
     denied: Annotated[tuple[Denial, ...], Bounds(length_max=DENIED_MAX)] = ()
     frame: int = 0
     placed: Annotated[tuple[Placement, ...], Bounds(length_max=1)] = ()
+
+
+def is_wide(page: Page) -> bool:
+    """Return whether a coordinate of a page needs more than 32 bits: beyond 2,147 km."""
+    places = (
+        page.pose,
+        *(track.position for track in page.tracks),
+        *(placed.shift for placed in page.placed),
+    )
+    return not all(-LENGTH_MAX - 1 <= each <= LENGTH_MAX for place in places for each in place)
+
+
+def in_range(tracks: Tracks) -> NDArray[np.bool_]:
+    """Return which tracks a page can hold without clipping. A track with a NaN is not in range."""
+    variances = np.diagonal(tracks.covariances, axis1=1, axis2=2)
+    return np.asarray(
+        (np.abs(tracks.states[:, :3]) <= COORDINATE_MAX_M).all(axis=1)
+        & (np.abs(tracks.states[:, 3:]) <= LENGTH_MAX * LENGTH_M).all(axis=1)
+        & (np.abs(tracks.sizes) <= LENGTH_MAX * SIZE_M).all(axis=1)
+        & (variances <= (LENGTH_M * math.exp(DEVIATION_STEP * DEVIATION_MAX)) ** 2).all(axis=1)
+    )
 
 
 def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[TrackReport]:
     """
     Return what to say of tracks; labels are places in `tracks.labels` until they are on a page.
 
+    :param tracks: all of them `in_range`.
     :param ids: of each track.
     :param stamp_ns: time to which they are predicted.
     """
@@ -164,13 +191,13 @@ def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[T
             tracks.states / LENGTH_M,
             spread / LENGTH_M,
             factor[:, (1, 2, 2), (0, 0, 1)] / LENGTH_M,
-            np.minimum(steps, DEVIATION_MAX),
+            steps,
             tracks.sizes / SIZE_M,
             np.minimum(np.log(existence / (1.0 - existence)) / ODDS_STEP, ODDS_MAX),
             shares.clip(0, SHARE_MAX),
         )
     )
-    whole = np.rint(table).clip(-LENGTH_MAX, LENGTH_MAX).astype(int)
+    whole = np.rint(table).astype(np.int64)
     rows: list[Any] = list(map(tuple, whole.tolist()))
     seen = np.maximum((stamp_ns - tracks.last_seen_ns) // 1_000_000, 0).tolist()
     moving = (tracks.moving > 0.5).tolist()

@@ -64,15 +64,15 @@ def test_a_distance_that_is_none_is_refused(moved: float) -> None:
 
 def test_objects_are_printed() -> None:
     assert table(found(thing(1), thing(12, 3.25, 17, label='fire\nplug'))) == [
-        'id         label          p     x     y     z   m/s  seen by           was',
-        'object_1   cup         0.90  0.00  1.00  0.50     -  robot_1, robot_2',
-        r'object_12  fire\nplug  0.90  3.25  1.00  0.50  0.50  robot_1, robot_2  object_17',
+        'id         label          p      x      y      z   m/s  seen by           was',
+        'object_1   cup         0.90  0.000  1.000  0.500     -  robot_1, robot_2',
+        r'object_12  fire\nplug  0.90  3.250  1.000  0.500  0.50  robot_1, robot_2  object_17',
     ]
     changes = ObjectChanges(0.1)
     (appeared,) = changes.take(found(thing(5, 2.0)))
     assert appeared.kind is ObjectChangeKind.APPEARED
     assert line(appeared) == (
-        'appeared  object_5  cup 0.90  at 2.00, 1.00, 0.50, 0.50 m/s  seen by robot_1, robot_2'
+        'appeared  object_5  cup 0.90  at 2.000, 1.000, 0.500, 0.50 m/s  seen by robot_1, robot_2'
     )
     (renamed,) = changes.take(found(thing(3, 2.0, 5)))
     assert line(renamed) == 'renamed   object_5 is object_3'

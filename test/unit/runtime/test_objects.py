@@ -4,7 +4,13 @@ from __future__ import annotations
 
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.nodes.object_pages import encode_page
+from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.runtime.object_events import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
 from swarm_consensus.simulation.network import Faults
 
 
@@ -38,6 +44,25 @@ def test_pages_wait_until_all_members_know_what_they_are() -> None:
     swarm.world.put('r1', ObjectPagesUpdate(((0, b'early'),)))
     swarm.run(12.0)
     assert not pages(swarm, 'r2')
+
+
+def test_wide_pages_wait_for_their_format_and_the_robot_reports_it() -> None:
+    def waiting() -> list[bool]:
+        return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
+
+    wide, narrow = encode_page(Page(0, pose=(0, 2**31, 0, 0))), encode_page(Page(0))
+    swarm = Swarm(3, objects=True, own={'r3': {'format_max': 14}})
+    swarm.elect()
+    swarm.run(8.0)
+    swarm.world.put('r1', ObjectPagesUpdate(((0, wide), (1, narrow))))
+    swarm.run(3.0)
+    assert (pages(swarm, 'r2'), waiting()) == ({('r1', 1): narrow}, [True])
+    swarm.reconfigure('r3', format_max=0)
+    swarm.world.crash('r3')
+    swarm.run(0.5)
+    swarm.world.start('r3')
+    swarm.run(8.0)
+    assert (pages(swarm, 'r3')['r1', 0], waiting()) == (wide, [True, False])
 
 
 def test_what_is_no_page_is_counted_and_left_out() -> None:

@@ -1,0 +1,36 @@
+"""
+Pages of the object map as bytes (docs/wire.md, "Map of objects").
+
+A page is of kind 1, which all releases read, unless a coordinate needs more than 32 bits.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from swarm_consensus.perception.object_map.pages import Page, is_wide
+from swarm_consensus.runtime.object_events import PAGE_KIND, WIDE_PAGE_KIND
+from swarm_consensus.transport.codec import Codec
+from swarm_consensus.transport.errors import MalformedError
+
+_NARROW: Codec[Page] = Codec({PAGE_KIND: Page})
+_WIDE: Codec[Page] = Codec({WIDE_PAGE_KIND: Page})
+
+
+def encode_page(page: Page) -> bytes:
+    """Return the body of the item for a page."""
+    return (_WIDE if is_wide(page) else _NARROW).encode(page)
+
+
+def decode_page(body: bytes) -> Page:
+    """
+    Return the page in the body of an item.
+
+    :raises MalformedError: the body is invalid.
+    """
+    with suppress(MalformedError):
+        return _WIDE.decode(body)
+    page = _NARROW.decode(body)
+    if is_wide(page):
+        raise MalformedError(f'a page of kind {PAGE_KIND} has a coordinate beyond 32 bits')
+    return page
