@@ -24,6 +24,7 @@ MODULES = (
     'detector_worlds',
     'tracking',
     'objects',
+    'calibration',
     'decision',
     'robot_cost',
     'agreed',

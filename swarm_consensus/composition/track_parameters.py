@@ -97,7 +97,8 @@ TRACK_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'tracks_existence_min',
         0.8,
-        'A track is published only if its object exists with at least this probability.',
+        'A track is published only if its detections recur with at least this probability, which '
+        'keeps out single false ones. The probability that its object exists can be lower.',
         minimum=0.0,
         maximum=0.999,
     ),

@@ -8,14 +8,13 @@ decided there takes the place of the likeliest label in the map.
 from __future__ import annotations
 
 from collections.abc import Mapping
-import math
 
 import numpy as np
 
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.types import Decision, Level, Status
 from swarm_consensus.nodes.object_messages import object_name
-from swarm_consensus.perception.labels import LOG_RATIO_MIN
+from swarm_consensus.perception.labels import SCORE_MAX
 from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.matching import Objects
 from swarm_consensus.perception.tracker import Tracks
@@ -65,11 +64,14 @@ class ObjectLabels:
             if seen_ns - self._told_ns[each] < PERIOD_NS or self._is_final(each):
                 continue
             self._told_ns[each] = seen_ns
-            row_beliefs = tracks.log_beliefs[row]
-            logs = np.array([-math.inf if at is None else row_beliefs[at] for at in known])
-            if np.exp(logs).sum() < SHARE_MIN:
+            beliefs = np.exp(tracks.log_beliefs[row])
+            shares = np.array([0.0 if at is None else beliefs[at] for at in known])
+            if shares.sum() < SHARE_MIN:
                 continue
-            logs = np.maximum(logs - logs.max(), LOG_RATIO_MIN)
+            # A subject has no label for "nothing", so that doubt is spread over all labels.
+            scores = min(tracks.existence[row], SCORE_MAX) * shares
+            logs = np.log(scores + (1.0 - scores.sum()) / len(scores))
+            logs -= logs.max()
             age_ns = max(0, now_ns - seen_ns)
             found.append(BeliefSeen(self.subject(each), 0, tuple(logs.tolist()), age_ns))
         return found

@@ -36,7 +36,9 @@ def label_scores(objects: Objects, decided: Decided) -> list[dict[str, float]]:
     ):
         decision = decided(identity)
         if decision is not None:
-            scores.append({decision.choice: existence * decision.confidence})
+            # The subject's fusion may take robots for independent, so the map's evidence limits it.
+            share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
+            scores.append({decision.choice: existence * min(decision.confidence, share)})
             continue
         likely = [each for each in np.argsort(-row).tolist() if row[each] >= LABEL_MIN]
         scores.append({objects.labels[each]: existence * float(row[each]) for each in likely})

@@ -77,6 +77,7 @@ class Detections:
     :param scores: of each detection: its labels with their scores, from 0 to 1.
     :param sizes: of the things along each axis in m, [detections, 3]; 0 where it is not known.
     :param view: None: not known, so that a thing that is missing says nothing.
+    :param origin: position of the sensor, if `view` is None; None: not known.
     """
 
     stamp_ns: int
@@ -85,6 +86,12 @@ class Detections:
     scores: Sequence[Mapping[str, float]]
     sizes: Floats
     view: FieldOfView | None = None
+    origin: Floats | None = None
+
+    def offsets(self, positions: Floats) -> Floats:
+        """Return the position of the sensor relative to some positions; 0 if it is not known."""
+        origin = self.origin if self.view is None else self.view.position
+        return np.zeros_like(positions) if origin is None else origin - positions
 
 
 def usable(positions: Floats, covariances: Floats) -> tuple[Flags, PerceptionError | None]:

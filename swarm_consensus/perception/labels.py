@@ -1,4 +1,4 @@
-"""Evidence about what things are, from the labels that detectors name as they come."""
+"""The labels that detectors name, as columns of arrays. The first column is for all others."""
 
 from __future__ import annotations
 
@@ -7,19 +7,20 @@ from collections.abc import Mapping, Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.decision.fusion import normalise
-
 Floats = NDArray[np.float64]
 
-# How far below the best label another may fall, so that a thing can still turn out to be that one.
-LOG_RATIO_MIN = -12.0
-# More names than any detector has; what comes then counts as the label that nobody named.
+# More labels than any detector has; further ones go into the first column.
 LABELS_MAX = 2_000
+# No detector is always right, whatever it claims.
+SCORE_MAX = 0.98
+# Stands in for scores that are no probabilities. Such an object reaches the map, and needs several
+# viewpoints to become DECIDED.
+SCORE_UNKNOWN = 0.55
 
 
-class LabelEvidence:
+class LabelTable:
     """
-    Log-likelihoods of the labels of things: [things, 1 + labels], the first for all other labels.
+    Converts the scores of detections to arrays: [detections, 1 + labels].
 
     :param error: how often the label of a detection is wrong.
     :ivar names: labels in the order in which they were first named.
@@ -29,46 +30,37 @@ class LabelEvidence:
         self._error = error
         self.names: list[str] = []
         self._columns: dict[str, int] = {}
-        self._evidence = np.zeros((0, 1))
 
-    def likelihoods(self, scores: Sequence[Mapping[str, float]]) -> Floats:
-        """Return how likely each label makes detections with these scores: [detections, labels]."""
-        for name in {name: None for each in scores for name in each}:
+    def scores(self, detections: Sequence[Mapping[str, float]]) -> Floats:
+        """Return the probability that each detection is a real object with each label."""
+        for name in {name: None for each in detections for name in each}:
             if name not in self._columns and len(self.names) < LABELS_MAX:
                 self.names.append(name)
                 self._columns[name] = len(self.names)
-        missing = 1 + len(self.names) - self._evidence.shape[1]
-        if missing:
-            # So far each of them was one of the others.
-            others = np.repeat(self._evidence[:, :1], missing, axis=1)
-            self._evidence = np.concatenate((self._evidence, others), axis=1)
-        result = np.zeros((len(scores), 1 + len(self.names)))
-        for row, each in enumerate(scores):
-            for name, score in each.items():
+        result = np.zeros((len(detections), 1 + len(self.names)))
+        for row, each in enumerate(detections):
+            for name, score in _probabilities(each).items():
                 result[row, self._columns.get(name, 0)] += score
-        total = result.sum(axis=1, keepdims=True)
-        share = np.divide(result, total, out=np.full_like(result, 1.0 / result.shape[1]),
-                          where=total > 0.0)  # fmt: skip
-        return np.asarray((1.0 - self._error) * share + self._error / result.shape[1])
+        return np.asarray(result / np.maximum(result.sum(axis=1, keepdims=True) / SCORE_MAX, 1.0))
 
-    def probabilities(self) -> Floats:
-        """Return the probability of each label for each thing."""
-        return normalise(self._evidence)
+    def likelihoods(self, detections: Sequence[Mapping[str, float]]) -> Floats:
+        """Return `likelihoods_of` the scores of detections."""
+        return self.likelihoods_of(self.scores(detections))
 
-    def add(self, things: NDArray[np.intp], likelihoods: Floats, weights: Floats) -> None:
-        """Take in a detection of each of some things."""
-        evidence = self._evidence[things] + weights[:, None] * np.log(likelihoods)
-        self._evidence[things] = _bounded(evidence)
-
-    def begin(self, likelihoods: Floats) -> None:
-        """Take in the first detections of new things."""
-        self._evidence = np.concatenate((self._evidence, _bounded(np.log(likelihoods))))
-
-    def keep(self, things: NDArray[np.intp]) -> None:
-        """Forget all other things."""
-        self._evidence = self._evidence[things]
+    def likelihoods_of(self, scores: Floats) -> Floats:
+        """Return how likely each label makes detections with these scores, for association."""
+        shares = scores / scores.sum(axis=1, keepdims=True)
+        return np.asarray((1.0 - self._error) * shares + self._error / scores.shape[1])
 
 
-def _bounded(evidence: Floats) -> Floats:
-    highest = evidence.max(axis=1, keepdims=True)
-    return np.asarray(np.maximum(evidence - highest, LOG_RATIO_MIN))
+def _probabilities(scores: Mapping[str, float]) -> Mapping[str, float]:
+    """Return the scores, or a substitute if the driver leaves them 0 or uses another scale."""
+    best = max(scores.values(), default=0.0)
+    if 0.0 < best <= 1.0:
+        return scores
+    shares = {name: score / best if best else 1.0 for name, score in scores.items()} or {'': 1.0}
+    total = sum(shares.values())
+    return {name: SCORE_UNKNOWN * share / total for name, share in shares.items()}
+
+
+LabelEvidence = LabelTable

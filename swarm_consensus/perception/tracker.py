@@ -3,13 +3,15 @@ What is seen again is the same thing: it moves, is hidden, comes back.
 
 At each look, detections are assigned to known things so that the whole is most likely, or to none.
 What a detection is worth for a thing is the ratio of the two explanations: this thing was seen, or
-it was missed and the detection is false or of a thing not known yet. Whether a thing exists at all
-is a probability (Musicki, Evans and Stankovic, "Integrated probabilistic data association", 1994):
-it rises with each detection, and falls where the thing should have been seen and was not. What is
-out of view, or behind something, keeps it.
+it was missed and the detection is false or of a thing not known yet.
 
-Labels gather evidence as beliefs do: log-likelihoods add up. Looks that follow closely upon each
-other show much the same, so they count as one over the time in which errors last.
+The persistence of a track is the probability that something keeps causing its detections (Musicki,
+Evans and Stankovic, "Integrated probabilistic data association", 1994). It rises with each
+detection, and falls when the track is in view and not detected. Looks that follow closely upon
+each other count as one over the time in which errors last.
+
+A shadow that the detector mistakes for an object persists, too. So persistence only limits the
+probability of existence, which comes from scores and viewpoints, as the label does (evidence.py).
 """
 
 from __future__ import annotations
@@ -20,11 +22,12 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.perception import evidence
 from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.detections import Detections, FieldOfView, Floats, usable
 from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.gaussians import GATE
-from swarm_consensus.perception.labels import LabelEvidence
+from swarm_consensus.perception.labels import LabelTable
 from swarm_consensus.perception.motion import (
     MOVING,
     REST,
@@ -62,10 +65,11 @@ class TrackerSettings:
     :param false_density: false detections per cubic metre and look.
     :param new_density: things not known yet, likewise.
     :param label_error: how often the label of a detection is wrong.
-    :param existence_min: a thing is given up below this probability.
+    :param existence_min: a track ends below this persistence.
     :param deviation_max: and where its place is known no better than this, in m.
     :param tracks_max: how many things are remembered.
-    :param late_max_s: how old a detection may be.
+    :param late_max_s: how old a detection may be; a large model on a small board takes seconds.
+    :param ahead_max_s: how far its stamp may be in the future.
     """
 
     motion: Motion = field(default_factory=Motion)
@@ -76,7 +80,8 @@ class TrackerSettings:
     existence_min: float = 0.05
     deviation_max: float = 5.0
     tracks_max: int = 500
-    late_max_s: float = 2.0
+    late_max_s: float = 30.0
+    ahead_max_s: float = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +98,7 @@ class Tracks:
     :param first_seen_ns: stamp of the first detection.
     :param last_seen_ns: stamp of the newest.
     :param labels: that were ever named.
-    :param log_beliefs: natural-log probability of each label, [things, labels].
+    :param log_beliefs: natural-log probability of each label if the thing exists, [things, labels].
     """
 
     numbers: NDArray[np.int64]
@@ -131,7 +136,8 @@ class Tracker:
         self._looked = np.zeros(0)
         self._log_odds = np.zeros(0)
         self._sizes = np.zeros((0, 3))
-        self._labels = LabelEvidence(self._settings.label_error)
+        self._labels = LabelTable(self._settings.label_error)
+        self._viewpoints = evidence.Viewpoints()
 
     def forget(self) -> None:
         """Forget all things, as where the frame is another; their numbers are not used again."""
@@ -167,7 +173,7 @@ class Tracker:
             return PerceptionError(
                 'late', f'detections are {late:.3g} s old, at most {self._settings.late_max_s:g} s'
             )
-        if late < -self._settings.late_max_s:
+        if late < -self._settings.ahead_max_s:
             return PerceptionError(
                 'future', f'detections are stamped {-late:.3g} s ahead of the clock of this robot'
             )
@@ -178,9 +184,13 @@ class Tracker:
     def _take(self, detections: Detections, good: Indices) -> None:
         time_s = (detections.stamp_ns - self._origin_ns) / SECOND
         positions, covariances = detections.positions[good], detections.covariances[good]
-        likely = self._labels.likelihoods([detections.scores[place] for place in good])
+        scores = self._labels.scores([detections.scores[place] for place in good])
+        self._viewpoints.widen(scores.shape[1])
+        likely = self._labels.likelihoods_of(scores)
         expected = forecast(self._settings.motion, self._bodies, time_s)
         seen, by = self._hit(expected, time_s, positions, covariances, likely)
+        states, _ = likeliest(self._bodies.take(seen))
+        self._viewpoints.add(seen, detections.offsets(states[:, :3]), scores[by])
         # What may be anywhere is as good as gone.
         deviation = np.sqrt(np.trace(expected.spread[MOVING], axis1=1, axis2=2) / 3.0)
         lost = (expected.bodies.moving > 0.5) & (deviation > self._settings.deviation_max)
@@ -196,7 +206,8 @@ class Tracker:
         new = np.ones(len(good), np.bool_)
         new[by] = False
         if new.any():
-            self._begin(detections.stamp_ns, time_s, positions[new], covariances[new], likely[new])
+            self._begin(detections.stamp_ns, time_s, positions[new], covariances[new])
+            self._viewpoints.append(detections.offsets(positions[new]), scores[new])
             self._sizes = np.concatenate((self._sizes, sizes[new]))
 
     def _news(self, things: Indices, time_s: float) -> Floats:
@@ -225,11 +236,11 @@ class Tracker:
             np.log1p(-moving) + log_density[REST], np.log(moving) + log_density[MOVING]
         )
         # Labels that fit as well as any others: a factor of 1.
-        beliefs = self._labels.probabilities()[things]
+        beliefs = evidence.label_shares(self._viewpoints.odds[things])
         fits += np.log((beliefs * likely[by]).sum(axis=1) * likely.shape[1])
         fits += math.log(settings.detection_probability)
-        existence = _probability(self._log_odds[things])
-        worth = fits + np.log(existence / (1.0 - existence * settings.detection_probability))
+        persistence = _probability(self._log_odds[things])
+        worth = fits + np.log(persistence / (1.0 - persistence * settings.detection_probability))
         worth -= math.log(settings.false_density + settings.new_density)
         better = worth > 0.0
         things, by, worth, fits = things[better], by[better], worth[better], fits[better]
@@ -248,7 +259,6 @@ class Tracker:
             ),
         )
         news = self._news(things, time_s)
-        self._labels.add(things, likely[by], news)
         self._log_odds[things] += news * (fits[chosen] - math.log(settings.false_density))
         return things, by
 
@@ -261,7 +271,7 @@ class Tracker:
         positions: Floats,
         sizes: Floats,
     ) -> None:
-        """Lower the existence of things that should have been seen."""
+        """Lower the persistence of things that should have been seen."""
         missed = (expected.late == 0.0) & (self._looked < time_s)
         missed[seen] = False
         things = np.flatnonzero(missed)
@@ -287,9 +297,7 @@ class Tracker:
         )
         self._looked[things[in_view.any(axis=0)]] = time_s
 
-    def _begin(
-        self, stamp_ns: int, time_s: float, positions: Floats, covariances: Floats, likely: Floats
-    ) -> None:
+    def _begin(self, stamp_ns: int, time_s: float, positions: Floats, covariances: Floats) -> None:
         """Take the detections that belong to nothing known for new things."""
         count = len(positions)
         self._bodies = self._bodies.joined(
@@ -303,17 +311,16 @@ class Tracker:
         self._last_ns = np.append(self._last_ns, stamps)
         self._looked = np.append(self._looked, np.full(count, time_s))
         self._log_odds = np.append(self._log_odds, np.full(count, odds))
-        self._labels.begin(likely)
 
     # -- what remains -----------------------------------------------------------------------------
 
     def _give_up(self) -> None:
         """Forget what is not there, what may be anywhere, and what is too much."""
         np.clip(self._log_odds, -LOG_ODDS_MAX, LOG_ODDS_MAX, out=self._log_odds)
-        existence = _probability(self._log_odds)
-        keep = np.flatnonzero(existence >= self._settings.existence_min)
+        persistence = _probability(self._log_odds)
+        keep = np.flatnonzero(persistence >= self._settings.existence_min)
         if len(keep) > self._settings.tracks_max:
-            order = np.lexsort((self._last_ns[keep], existence[keep]))
+            order = np.lexsort((self._last_ns[keep], persistence[keep]))
             keep = np.sort(keep[order[-self._settings.tracks_max :]])
         if len(keep) < len(self):
             self._keep(keep)
@@ -323,12 +330,13 @@ class Tracker:
         self._numbers, self._first_ns = self._numbers[keep], self._first_ns[keep]
         self._last_ns, self._looked = self._last_ns[keep], self._looked[keep]
         self._log_odds, self._sizes = self._log_odds[keep], self._sizes[keep]
-        self._labels.keep(keep)
+        self._viewpoints.keep(keep)
 
-    def tracks(self, stamp_ns: int, existence_min: float = 0.0) -> Tracks:
-        """Return the things as they are expected at a time, if they exist at least so probably."""
-        existence = _probability(self._log_odds)
-        which = np.flatnonzero(existence >= existence_min)
+    def tracks(self, stamp_ns: int, persistence_min: float = 0.0) -> Tracks:
+        """Return the tracks with at least this persistence, as they are expected at a time."""
+        persistence = _probability(self._log_odds)
+        which = np.flatnonzero(persistence >= persistence_min)
+        odds = self._viewpoints.odds[which]
         time_s = (stamp_ns - self._origin_ns) / SECOND
         bodies = self._bodies.take(which)
         older = np.flatnonzero(bodies.times < time_s)
@@ -341,11 +349,11 @@ class Tracker:
             covariances,
             self._sizes[which],
             bodies.moving,
-            existence[which],
+            np.minimum(evidence.existence(odds), persistence[which]),
             self._first_ns[which],
             self._last_ns[which],
             tuple(self._labels.names),
-            np.log(self._labels.probabilities()[which, 1:]),
+            np.log(evidence.label_shares(odds)[:, 1:]),
         )
 
 

@@ -81,7 +81,7 @@ class TrackingSettings:
     :param pose_deviation: of the robot's own position, in m, where nobody gives its covariance.
     :param pose_turn: likewise of its heading, in rad.
     :param range_m: up to which a thing in view of a camera is expected to be detected.
-    :param existence_min: probability from which a thing is told of.
+    :param existence_min: persistence from which a track is reported.
     """
 
     frame: str = ''
@@ -277,6 +277,7 @@ class Tracking:
         self.view, self.place = view, pivot
         positions = pose.apply(look.positions)
         covariances = pose.rotation @ look.covariances @ pose.rotation.T
+        origin = None if pivot is None else pose.translation
         own = self.pose.covariance(frame)
         if pivot is None:
             own = np.where(np.arange(6) < 3, own, 0.0) * (np.arange(6) < 3)[:, None]
@@ -295,7 +296,7 @@ class Tracking:
             self.frame = frame
         kept, scores = without_doubles(positions, sizes, look.scores)
         detections = Detections(
-            look.stamp_ns, positions[kept], covariances[kept], scores, sizes[kept], view
+            look.stamp_ns, positions[kept], covariances[kept], scores, sizes[kept], view, origin
         )
         tracked = replace(detections, covariances=(covariances + own_spread)[kept])
         problem = self._tracker.update(tracked, now_ns)

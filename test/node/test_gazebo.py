@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import subprocess
 
 from geometry_msgs.msg import Twist
 from nav_msgs.msg import Odometry
@@ -18,8 +19,9 @@ from sensor_msgs.msg import Image
 from swarm_testing import gazebo
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.released import SECOND_RELEASE
 
-from swarm_consensus.client import SwarmClient, TaskStatus
+from swarm_consensus.client import Status, SwarmClient, TaskStatus
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.nodes.simulated_radio import LINKS_QOS
 from swarm_consensus.nodes.transform_topics import feed_transforms
@@ -132,6 +134,40 @@ def test_in_a_world_of_the_user_through_slip_reset_and_crashes(processes, tmp_pa
         probe.wait_for(lambda: math.dist(place(truth[-1]), (-0.8, -2.5)) < 0.3)
     os.kill(gazebo.pids(run, 'gazebo')[0], signal.SIGKILL)
     assert run.wait() == 1 and 'gazebo died (SIGKILL); not restarted' in run.output
+
+
+# The objects of worlds/search.sdf.
+REAL = [(2.2, 1.4), (-1.9, 2.3), (2.6, -2.1), (-2.7, -1.6), (0.4, 3.2)]
+
+
+def test_repeated_mistakes_of_a_poor_detector_are_not_decided(processes, tmp_path, repository):
+    """The detector of the second release mistakes floor and walls for objects."""
+    command = ['git', '-C', repository, 'show', f'{SECOND_RELEASE}:models/object_detector.onnx']
+    (tmp_path / 'poor.onnx').write_bytes(subprocess.check_output(command))
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(
+        f'{HEAD}robots: 3\nconsensus: {{objects: true, election_ticks: 60}}\n'
+        'inference:\n'
+        '- {task: detection, model: poor.onnx, topic: camera/image_raw, places: depth}\n'
+        'simulation: {map_frame: map, camera_rate: 3, scan_rate: 1, clock_rate: 25}\n'
+    )
+    run = gazebo.start(processes, file, '--world', repository / 'worlds' / 'search.sdf')
+    with NodeProbe('/') as probe:
+        clock = probe.collect(Clock, '/clock', qos_profile_sensor_data)
+        commands = [probe.publisher(Twist, f'/robot_{number}/cmd_vel') for number in (1, 2, 3)]
+        probe.wait_for(lambda: clock and 'ready after' in run.output)
+        turn = Twist()
+        turn.angular.z = 0.4
+        end_s = seconds(clock[-1].clock) + 2 * math.tau / turn.angular.z
+        while seconds(clock[-1].clock) < end_s:
+            next_s = seconds(clock[-1].clock) + 0.5
+            for each in commands:
+                each.publish(turn)
+            probe.wait_for(lambda next_s=next_s: seconds(clock[-1].clock) > next_s)
+        found = asyncio.run(objects())
+    false = [each for each in found if min(math.dist(each.position[:2], at) for at in REAL) > 0.3]
+    decided = [each for each in false if each.status is Status.DECIDED]
+    assert len(decided) <= 3 < len(false), decided
 
 
 @pytest.mark.alone

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from swarm_consensus.perception import evidence
 from swarm_consensus.perception.object_map.association import AssociationSettings, fused, totals
 from swarm_consensus.perception.object_map.estimates import (
     US,
@@ -25,6 +26,8 @@ from swarm_consensus.perception.object_map.reliability import Doubt, agreeing, i
 
 # Beyond these nothing gets surer.
 LOG_ODDS_MAX = 15.0
+# Probability that a tracked object is still in its place. It takes two denials to outweigh this.
+PRESENT = 0.999
 # By id: robots that have looked for the object in vain, when they last did, and what they say.
 Denials = Mapping[int, Sequence[tuple[str, int, Denial]]]
 
@@ -144,11 +147,13 @@ def match(
         each: [denial for denial in denials if denial[0] not in away]
         for each, denials in denied.items()
     }
-    existence, deniers = _existence(tracks, groups, found, believed, stays_s)
+    presence, deniers = _presence(tracks, groups, found, believed, stays_s)
+    odds = evidence.combined(np.exp(tracks.log_odds)[:, None] * tracks.beliefs, groups, count)
+    existence = np.minimum(evidence.existence(odds), presence)
     voters = lately.voters
-    wrong = inventors(voters, deniers, existence)
+    wrong = inventors(voters, deniers, presence)
     ids = np.array([each.id for each in found], np.int64)
-    there = (existence >= 0.5) & (ids > 0)
+    there = (presence >= 0.5) & (ids > 0)
     if wrong:
         there &= [len(each) > 1 or each[0] not in wrong for each in voters]
     which = np.flatnonzero(there)
@@ -164,7 +169,7 @@ def match(
         velocities[which],
         existence[which],
         tracks.labels,
-        together.beliefs[which],
+        evidence.label_shares(odds[which]),
         tuple([voters[place] for place in which.tolist()]),
     )
     spread = np.sqrt(np.trace(together.covariances, axis1=1, axis2=2) / 3.0)
@@ -217,7 +222,7 @@ def _superseded(tracks: Estimates) -> Flags:
     return superseded
 
 
-def _existence(
+def _presence(
     tracks: Estimates,
     groups: Integers,
     found: Sequence[Identity],
@@ -225,7 +230,7 @@ def _existence(
     stays_s: float,
 ) -> tuple[Floats, Integers]:
     """
-    Return how probably each object exists, and how many robots have looked for it in vain.
+    Return how probably each object is in its place, and how many robots have looked in vain.
 
     Who saw it before another one looked in vain may have seen it leave its place since.
     """
@@ -240,7 +245,7 @@ def _existence(
                 against[place] += denial.evidence * ODDS_STEP
                 looked[place] = max(looked[place], at_us)
     ago = np.maximum(looked[groups] - tracks.seen_us, 0) / US
-    left = np.exp(-ago / stays_s) / (1.0 + np.exp(-tracks.log_odds))
+    left = PRESENT * np.exp(-ago / stays_s)
     odds = np.bincount(groups, np.log(left / (1.0 - left)), len(found))
     odds = np.clip(odds - against, -LOG_ODDS_MAX, LOG_ODDS_MAX)
     return np.asarray(1.0 / (1.0 + np.exp(-odds))), deniers

@@ -15,6 +15,7 @@ import math
 from swarm_consensus.perception.object_map.estimates import LOST_MS, STEADY_S
 from swarm_consensus.perception.object_map.pages import (
     LENGTH_M,
+    ODDS_STEP,
     PAGES_MAX,
     TRACKS_PER_PAGE,
     Denial,
@@ -28,8 +29,9 @@ SECOND = 1_000_000_000
 TRACKS_MAX = (PAGES_MAX - 1) * TRACKS_PER_PAGE
 # What a page and a track take on the wire, roughly, signature and frame included.
 PAGE_BYTES, TRACK_BYTES, DENIAL_BYTES = 180, 32, 6
-# A change of the log-odds in eighths, and of a deviation in steps, that is worth telling.
-ODDS_CHANGE, DEVIATION_CHANGE = 16, 5
+# The least changes that are sent: of the log-odds of a track and of a denial in eighths, and of a
+# deviation in steps.
+ODDS_CHANGE, DENIAL_CHANGE, DEVIATION_CHANGE = 3, 16, 5
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,7 +180,7 @@ class Publisher:
         )
         denials = {each.object: each.evidence for each in before.denied}
         changed = denials.keys() != {each.object for each in denied} or any(
-            abs(each.evidence - denials[each.object]) >= ODDS_CHANGE for each in denied
+            abs(each.evidence - denials[each.object]) >= DENIAL_CHANGE for each in denied
         )
         changed |= rest.placed != before.placed
         # A state that is not true any more, and that no newer page of the track has replaced.
@@ -234,12 +236,24 @@ def _changes(
             continue
         news |= old.ids != track.ids
         news |= _name(said.page.labels, old) != _name(labels, track)
-        better |= abs(old.existence - track.existence) >= ODDS_CHANGE
+        # Lost certainty is sent at once, and gained certainty later.
+        if old.existence != track.existence or old.labels != track.labels:
+            change = _certainty(track) - _certainty(old)
+            news |= change <= -2 * ODDS_CHANGE
+            better |= abs(change) >= ODDS_CHANGE
         better |= old.deviations != track.deviations and any(
             abs(one - other) >= DEVIATION_CHANGE
             for one, other in zip(old.deviations, track.deviations, strict=True)
         )
     return news, better, _astray(said.page, stamp_ns, tracks, tolerance)
+
+
+def _certainty(track: TrackReport) -> float:
+    """Return the log-odds, in eighths, that a track is an object with its likeliest label."""
+    if not track.labels:
+        return track.existence
+    best, *others = (math.exp(-ODDS_STEP * share) for _, share in track.labels)
+    return math.log(best / (math.exp(-ODDS_STEP * track.existence) + sum(others))) / ODDS_STEP
 
 
 def _name(labels: tuple[str, ...], track: TrackReport) -> str:

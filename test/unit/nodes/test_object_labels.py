@@ -67,10 +67,16 @@ def test_a_robot_says_what_it_sees_in_the_labels_of_the_subject_and_not_too_ofte
     # The third track is none of the map yet, the second is most likely something else.
     (belief,) = labels.beliefs(seen, {1: 3, 2: 4}, SEEN_NS + 5)
     assert (belief.subject, belief.age_ns) == ('thing/object_3', 5)
-    assert belief.log_likelihood == pytest.approx((0.0, math.log(0.25)))
+    assert belief.log_likelihood == pytest.approx((0.0, math.log(0.25)), abs=0.05)
     assert labels.beliefs(seen, {1: 3, 2: 4}, SEEN_NS + PERIOD_NS) == []
     again = tracks((0.2, 0.8, 0.0001), seen_ns=SEEN_NS + PERIOD_NS)
     assert len(labels.beliefs(again, {1: 3}, SEEN_NS + PERIOD_NS)) == 1
+
+
+def test_a_weak_track_gives_a_weak_belief() -> None:
+    weak = replace(tracks((1e-9, 1.0, 1e-9)), existence=np.array([0.6]))
+    (belief,) = ObjectLabels(THING).beliefs(weak, {1: 3}, SEEN_NS)
+    assert belief.log_likelihood == pytest.approx((0.0, math.log(0.2 / 0.8)))
 
 
 def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now() -> None:
@@ -82,7 +88,7 @@ def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now(
     message = deserialize_message(map_to_serialized(MAP, 'map', 0, labels.decided), ObjectMap)
     first, second = message.objects
     assert (first.labels, first.level, first.status) == (['jug'], Level.COMMITTED, Status.DECIDED)
-    assert list(first.probabilities) == pytest.approx([0.9 * 0.97])
+    assert list(first.probabilities) == pytest.approx([0.9 * 0.4])
     assert (second.labels[0], second.level) == ('cup', Level.FUSED)
     # Nothing more is said of what is decided for good; a guess may still be replaced.
     assert labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS) == []

@@ -248,14 +248,15 @@ def one(scene: Scene, **changes: object) -> Detections:
     return replace(scene.look(), **changes)  # type: ignore[arg-type]
 
 
-@pytest.mark.parametrize(('shift_s', 'counter'), [(-3.0, 'late'), (3.0, 'future')])
+@pytest.mark.parametrize(('shift_s', 'counter'), [(-31.0, 'late'), (3.0, 'future')])
 def test_stamps_far_from_the_clock_are_refused_and_do_no_harm(shift_s: float, counter: str) -> None:
     scene = Scene(5, 4, sensing=Sensing(detected=1.0))
     ours = tracker()
     watch(scene, ours, 20)
     wrong = one(scene, stamp_ns=scene.stamp_ns + round(shift_s * SECOND))
     problem = ours.update(wrong, scene.stamp_ns)
-    assert problem is not None and problem.counter == counter and '3 s' in str(problem)
+    assert problem is not None and problem.counter == counter
+    assert f'{abs(shift_s):g} s' in str(problem)
     assert ours.problems.counts == {counter: 4}
     assert len(watch(scene, ours, 5).numbers) == 4
 

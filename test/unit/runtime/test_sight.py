@@ -182,3 +182,17 @@ def test_an_answer_that_is_not_sure_names_whose_evidence_is_missing(level: Level
         Status.LOW_CONFIDENCE,
         'evidence of 2 robots; none of r3',
     )
+
+
+@pytest.mark.parametrize('level', list(Level))
+def test_repeating_a_belief_adds_no_evidence(level: Level) -> None:
+    swarm = Swarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])
+    swarm.elect()
+    for _ in range(100):
+        for robot in swarm.robots:
+            swarm.believe(robot, 0.4, 0.3, 0.3)
+        swarm.run(0.05)
+    once = 0.4**3 / (0.4**3 + 2 * 0.3**3)
+    decisions = swarm.decisions('r1')
+    assert decisions and max(each.confidence for each in decisions) <= once + 1e-3
+    assert all(each.status is not Status.DECIDED for each in decisions)
