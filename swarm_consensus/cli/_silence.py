@@ -10,11 +10,12 @@ import threading
 SILENCE_S = 5.0
 
 
-def warn_of_silence(heard: Callable[[], object]) -> threading.Timer:
+def warn_of_silence(heard: Callable[[], object], topics: str) -> threading.Timer:
     """
     Say after a while that nothing is heard, and where it was listened; to be cancelled at the end.
 
     :param heard: gives whether anything was.
+    :param topics: on which the verb listens.
     """
 
     def look() -> None:
@@ -22,8 +23,9 @@ def warn_of_silence(heard: Callable[[], object]) -> threading.Timer:
             domain = os.environ.get('ROS_DOMAIN_ID') or '0'
             reach = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE')
             print(
-                f'no robot is heard on ROS_DOMAIN_ID {domain} with ROS_AUTOMATIC_DISCOVERY_RANGE '
-                f'{reach}; both must be those of the robots (LOCALHOST: on this machine alone)',
+                f'no robot is heard on {topics}, on ROS_DOMAIN_ID {domain} with '
+                f'ROS_AUTOMATIC_DISCOVERY_RANGE {reach}; both must be those of the robots '
+                '(LOCALHOST: on this machine alone)',
                 file=sys.stderr,
                 flush=True,
             )

@@ -220,7 +220,7 @@ def run(arguments: argparse.Namespace) -> int:
         executor = make_executor()
         executor.add_node(node)
         print('listening to /swarm/frames/*', file=sys.stderr, flush=True)
-        silence = warn_of_silence(lambda: heard)
+        silence = warn_of_silence(lambda: heard, '/swarm/frames/*')
         try:
             while not done.is_set() and rclpy.ok():
                 executor.spin_once(timeout_sec=0.2)

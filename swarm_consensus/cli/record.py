@@ -62,7 +62,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.seconds > 0:
         timer.start()
     print(f'recording into {path}', file=sys.stderr, flush=True)
-    silence = warn_of_silence(lambda: bag.topics)
+    silence = warn_of_silence(lambda: bag.topics, 'a swarm_status topic')
     problem = None
     lanes: Lanes = {}
     try:

@@ -1,4 +1,4 @@
-"""Show the running swarm in the terminal: robots, network, subjects, decisions, work."""
+"""Show the running swarm in the terminal: robots, detectors, network, subjects, decisions, work."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.views.text import render
+from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import Snapshot
 
 if TYPE_CHECKING:
@@ -61,7 +61,7 @@ def run(arguments: argparse.Namespace) -> int:
             if not snapshot.swarm:
                 there = ', '.join(snapshot.other_swarms)
                 others = f'; there are: {there}' if there else ''
-                print(f'no robot is heard{others}', file=sys.stderr)
+                print(f'{NO_ROBOT}{others}', file=sys.stderr)
                 return 1
             if not console.is_terminal:
                 console = Console(width=WIDTH)

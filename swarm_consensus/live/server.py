@@ -32,6 +32,7 @@ from swarm_consensus.live.access import Access
 from swarm_consensus.live.client_pool import ClientPool
 from swarm_consensus.live.listener import Listener
 from swarm_consensus.protocols.values import value
+from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import Snapshot
 
 T = TypeVar('T')
@@ -356,7 +357,7 @@ class Dashboard:
         :param answered: whether what came back is an answer; else the next robot is asked, too.
         """
         heard = [row.robot for row in picture.robots if row.heard]
-        reason = 'no robot is heard'
+        reason = NO_ROBOT
         unanswered: T | None = None
         for robot in dict.fromkeys([picture.to_ask, *heard]):
             namespace = self._listener.namespace_of(robot) if robot else ''
@@ -378,7 +379,7 @@ class Dashboard:
         if not robot:
             robot = (await self._look()).to_ask
             if not robot:
-                raise _refusal(web.HTTPServiceUnavailable, 'no robot is heard')
+                raise _refusal(web.HTTPServiceUnavailable, NO_ROBOT)
         namespace = self._listener.namespace_of(robot)
         if not namespace:
             raise _refusal(web.HTTPNotFound, f"there is no robot '{robot}'")

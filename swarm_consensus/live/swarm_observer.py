@@ -26,6 +26,7 @@ from rclpy.task import Future
 
 from swarm_consensus.client import MissionList, ObjectList, SwarmClient, TaskList
 from swarm_consensus.live.graph import topics_of
+from swarm_consensus.live.stage_statuses import stage_status
 from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.nodes.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.nodes.convert import (
@@ -34,6 +35,7 @@ from swarm_consensus.nodes.convert import (
     stamp_to_ns,
     status_from_message,
 )
+from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
@@ -141,6 +143,7 @@ class SwarmObserver:
         self._problems = {'tasks': '', 'missions': ''}
         # Of each robot of any swarm, by both names.
         self._sights: dict[tuple[str, str], Sighted] = {}
+        self._detectors = Detectors()
         self._odd: set[str] = set()
         self._closed = False
         # Of the machine's clock: in a simulation that stands still people look on all the same.
@@ -168,7 +171,9 @@ class SwarmObserver:
         """Return how all stands now."""
         with self._lock:
             others = self._running().keys() - {self._swarm}
-            picture = self._picture.look(time.monotonic_ns(), sorted(others))
+            namespaces = {each.robot: each.namespace for each in self._ours()}
+            detectors = self._detectors.rows(namespaces, time.monotonic())
+            picture = self._picture.look(time.monotonic_ns(), sorted(others), detectors)
             since = time.monotonic() - ENDED_S
             heard = [each for each in self._ours() if each.heard_s >= since]
             stops = {stop for each in heard for stop in each.stops}
@@ -318,6 +323,9 @@ class SwarmObserver:
                 if len(self._sights) >= SIGHTS_MAX:
                     self._sights.clear()
                 self._sights[seen.swarm, seen.robot] = seen
+            elif (stage := stage_status(each)) is not None:
+                with self._lock:
+                    self._detectors.add(stage, time.monotonic())
 
     def _on_decision(self, station: _Station, message: Decision) -> None:
         with self._lock:

@@ -1,5 +1,5 @@
 """
-What a detector reports on /diagnostics about its recent results.
+The recent results of a detector, as values of its status on /diagnostics.
 
 Viewers use this summary instead of `detections`, whose traffic grows with the frame rate.
 """
@@ -11,7 +11,6 @@ from collections.abc import Sequence
 import threading
 import time
 
-RATE, AGE, DETECTIONS = 'rate_hz', 'result_age_s', 'last_detections'
 RESULTS_AVERAGED = 10
 LABELS_SHOWN = 8
 
@@ -31,17 +30,17 @@ class RecentResults:
             self._newest = labels, scores
 
     def values(self) -> dict[str, str]:
-        """Return the values for the diagnostic status; they are empty until they are measured."""
+        """Return the values for the diagnostic status, as far as they are measured."""
         with self._lock:
             times_s, (labels, scores) = list(self._times_s), self._newest
-        values = dict.fromkeys((RATE, AGE, DETECTIONS), '')
-        if times_s:
-            age_s = time.monotonic() - times_s[-1]
-            values |= {AGE: f'{age_s:.1f}', DETECTIONS: summary(labels, scores)}
-            if len(times_s) > 1:
-                period_s = (times_s[-1] - times_s[0]) / (len(times_s) - 1)
-                # The rate falls while a result is overdue.
-                values[RATE] = f'{1.0 / max(period_s, age_s, 1e-6):.3g}'
+        if not times_s:
+            return {}
+        values = {
+            'result_age_s': f'{time.monotonic() - times_s[-1]:.1f}',
+            'last_detections': summary(labels, scores),
+        }
+        if times_s[-1] > times_s[0]:
+            values['rate_hz'] = f'{(len(times_s) - 1) / (times_s[-1] - times_s[0]):.3g}'
         return values
 
 

@@ -376,7 +376,7 @@ class Sight:
             return Trouble(
                 'silent',
                 f"the model for '{name}' is silent",
-                'its node told how it fares, and does no longer; see in its log why it ended',
+                'its node no longer publishes on inference_status; see in its log why it ended',
             )
         if own is None:
             if told is not None or others is None or now_ns - others.since_ns < GRACE_NS:
@@ -384,8 +384,8 @@ class Sight:
             return Trouble(
                 'none',
                 f"no beliefs about '{name}'",
-                'none has come since this robot started, and other robots have some; is there a '
-                'camera here, and does inference_node run?',
+                'none has come on the topic belief since this robot started, and other robots '
+                'have some; is there a camera here, and does inference_node run?',
             )
         if own.trouble is None or (own.trouble.kind == AGE and now_ns - own.begun_ns < AGED_NS):
             return None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 import re
 
@@ -20,7 +20,14 @@ from swarm_consensus.views.links import (
 )
 from swarm_consensus.views.subjects import Subjects
 from swarm_consensus.views.traffic import Rates
-from swarm_consensus.views.values import ObjectLine, RobotRow, Snapshot, Work
+from swarm_consensus.views.values import (
+    DetectorRow,
+    DetectorState,
+    ObjectLine,
+    RobotRow,
+    Snapshot,
+    Work,
+)
 
 SECOND = 1_000_000_000
 BLIND_SHOWN = 5
@@ -130,7 +137,9 @@ class Picture:
 
     # -- how it looks ------------------------------------------------------------------------------
 
-    def look(self, now_ns: int, other_swarms: Sequence[str] = ()) -> Snapshot:
+    def look(
+        self, now_ns: int, other_swarms: Sequence[str] = (), detectors: Sequence[DetectorRow] = ()
+    ) -> Snapshot:
         """Return how all stands."""
         heard = {
             name: robot.status
@@ -161,6 +170,11 @@ class Picture:
         quiet = {name: quiet_peers(status) for name, status in heard.items()}
         together, out_of_reach = parts(there, hears, quiet)
         legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
+        failed = _grouped(
+            (row.robot, f'detector: {row.problem}')
+            for row in detectors
+            if row.state is DetectorState.FAILED and row.robot in heard
+        )
         newest = max(
             (heard or self._statuses()).values(),
             key=lambda status: (status.term, bool(status.leader), status.has_quorum),
@@ -179,11 +193,12 @@ class Picture:
             subjects=subjects,
             decisions=self._log.look(),
             work=self._work,
-            alarms=(*self._alarms(heard), *_progress_alarms(problems)),
+            alarms=(*self._alarms(heard), *failed, *_progress_alarms(problems)),
             other_swarms=tuple(other_swarms),
             objects=self._objects,
             link_rows=link_rows(heard, hears),
             legacy=tuple(sorted(legacy)),
+            detectors=tuple(detectors),
         )
 
     def _statuses(self) -> dict[str, RobotStatus]:
@@ -275,7 +290,12 @@ class Picture:
         if self._odd_beliefs:
             found.append(f'{self._odd_beliefs} beliefs were none')
         files = [f'{name}: {each.admission}' for name, each in heard.items() if each.admission]
-        return sorted(files)[:FILES_SHOWN] + found + _blind(heard)
+        blind = _grouped(
+            (name, problem)
+            for name, status in sorted(heard.items())
+            for problem in status.sight_problems
+        )
+        return sorted(files)[:FILES_SHOWN] + found + blind
 
 
 def _progress_alarms(problems: Mapping[str, str]) -> list[str]:
@@ -284,13 +304,13 @@ def _progress_alarms(problems: Mapping[str, str]) -> list[str]:
     return lines[:PROBLEMS_SHOWN] + ([f'and {more} more without progress'] if more > 0 else [])
 
 
-def _blind(heard: Mapping[str, RobotStatus]) -> list[str]:
-    """Return why evidence of robots does not count: the same reason of several in one line."""
+def _grouped(problems: Iterable[tuple[str, str]]) -> list[str]:
+    """Return pairs of robot and problem as lines; robots with the same problem share a line."""
     found: dict[str, tuple[str, list[str]]] = {}
-    for name, status in sorted(heard.items()):
-        for problem in status.sight_problems:
-            # Times and ages differ from robot to robot.
-            _, robots = found.setdefault(re.sub(r'[0-9.]+', '', problem), (problem, []))
+    for name, problem in problems:
+        # Times and ages differ from robot to robot.
+        _, robots = found.setdefault(re.sub(r'[0-9.]+', '', problem), (problem, []))
+        if name not in robots:
             robots.append(name)
     lines = [f'{listed(robots)}: {problem}' for problem, robots in found.values()]
     more = len(lines) - BLIND_SHOWN

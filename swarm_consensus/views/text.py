@@ -12,6 +12,8 @@ from rich.text import Text
 
 from swarm_consensus.runtime.sight import COMES, listed
 from swarm_consensus.views.values import (
+    DetectorRow,
+    DetectorState,
     Hearing,
     LinkRow,
     ObjectLine,
@@ -26,12 +28,21 @@ DECISIONS_SHOWN = 10
 SUBJECTS_SHOWN = 12
 WORK_SHOWN = 10
 LINKS_SHOWN = 6
+DETECTORS_SHOWN = 10
+NO_ROBOT = 'no robot is heard on a swarm_status topic'
 _STYLES = {
     'alive': 'green',
     'suspect': 'yellow',
     'dead': 'red',
     'left': 'dim',
     'unknown': 'dim',
+}
+# The worst first.
+_DETECTOR_STYLES = {
+    DetectorState.FAILED: 'red',
+    DetectorState.WARNING: 'yellow',
+    DetectorState.WAITING: 'yellow',
+    DetectorState.WORKING: 'green',
 }
 _BAR = 12
 
@@ -50,7 +61,7 @@ def _text(text: str, style: str = '') -> Text:
 
 
 # Columns with sentences in them, which go on in the next line where there is no room.
-_LONG = ('sees', 'sends', 'status', 'reason', 'problem')
+_LONG = ('sees', 'sends', 'status', 'reason', 'problem', 'detects')
 
 
 def _table(title: str, *columns: str) -> Table:
@@ -70,7 +81,7 @@ def _amount(value: float) -> str:
 def headline(snapshot: Snapshot) -> str:
     """Return how the swarm stands, in a line."""
     if not snapshot.swarm:
-        return 'no robot is heard yet'
+        return f'{NO_ROBOT} yet'
     heard = sum(row.heard for row in snapshot.robots)
     words = [
         f'swarm {snapshot.swarm}',
@@ -177,6 +188,30 @@ def link_table(rows: Sequence[LinkRow]) -> Table:
             '-' if row.round_trip_s is None else f'{1e3 * row.round_trip_s:.1f} ms',
             '-' if row.lag is None else str(row.lag),
             _text(row.problem, 'red'),
+        )
+    return table
+
+
+def detector_table(rows: Sequence[DetectorRow]) -> Table:
+    """Return the table of the detectors; if there are too many, of those with problems first."""
+    title = 'detectors'
+    if len(rows) > DETECTORS_SHOWN:
+        title += f': the worst {DETECTORS_SHOWN} of {len(rows)}'
+        order = list(_DETECTOR_STYLES)
+        rows = sorted(rows, key=lambda row: order.index(row.state))[:DETECTORS_SHOWN]
+    table = _table(title, 'detector', 'model', 'state', 'images/s', 'detects', 'problem')
+    for row in rows:
+        style = _DETECTOR_STYLES[row.state]
+        detects = _text(row.detections or '-', 'bold')
+        if row.old_s is not None:
+            detects = _text(f'{row.old_s:.0f} s ago: {row.detections}', 'dim')
+        table.add_row(
+            _text(f'{row.robot}/{row.node}'),
+            _text(row.model),
+            Text(row.state.value, style),
+            '-' if row.rate_hz is None else f'{row.rate_hz:g}',
+            detects,
+            _text(row.problem, style),
         )
     return table
 
@@ -314,6 +349,8 @@ def render(snapshot: Snapshot) -> RenderableType:
         shown.append(decisions(snapshot))
     if snapshot.robots:
         shown.append(robots(snapshot.robots))
+    if snapshot.detectors:
+        shown.append(detector_table(snapshot.detectors))
     if snapshot.link_rows:
         shown.append(link_table(snapshot.link_rows))
     if snapshot.subjects:

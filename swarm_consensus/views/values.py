@@ -274,6 +274,39 @@ class ObjectLine:
     voters: tuple[str, ...]
 
 
+class DetectorState(Enum):
+    """Whether a detector works; docs/views.md explains each state."""
+
+    WORKING = 'working'
+    WARNING = 'warning'
+    WAITING = 'waiting'
+    FAILED = 'not working'
+
+
+@value
+class DetectorRow:
+    """
+    A detector of a robot.
+
+    :param node: its name without the namespace.
+    :param topic: of its images.
+    :param problem: why the state is not `WORKING`.
+    :param rate_hz: images that it processes per second; None: no current figure.
+    :param detections: summary of its newest result; '': it reports none.
+    :param old_s: age of that result if it is out of date, else None.
+    """
+
+    robot: str
+    node: str
+    model: str
+    topic: str
+    state: DetectorState
+    problem: str
+    rate_hz: float | None
+    detections: str
+    old_s: float | None
+
+
 @value
 class Snapshot:
     """
@@ -314,6 +347,7 @@ class Snapshot:
     stops: tuple[str, ...] = ()
     link_rows: tuple[LinkRow, ...] = ()
     legacy: tuple[str, ...] = ()
+    detectors: tuple[DetectorRow, ...] = ()
 
     @property
     def to_ask(self) -> str:

@@ -16,6 +16,7 @@ from typing import Any
 
 import aiohttp
 from builtin_interfaces.msg import Time
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
@@ -223,6 +224,37 @@ def test_a_person_proposes_and_hands_over_and_reads_the_decision_just_made(
         # Where the server is gone the page says that what it shows is old.
         served.process.interrupt()
         page.wait_for_selector('#connection.lost')
+
+
+def test_detectors_reach_the_page(processes):
+    """One works and one gets no images."""
+    find_browser()
+    robots = Swarm(1)
+    robots.elect()
+    status = status_to_message(robots.status('r1').status, Time())
+    values = {'model': 'm.onnx', 'rate_hz': '9.5', 'result_age_s': '0', 'last_detections': EVIL}
+    working = DiagnosticStatus(name='r1/front: detection', hardware_id='r1')
+    working.values = [KeyValue(key=key, value=value) for key, value in values.items()]
+    stale = DiagnosticStatus(name='r1/rear: detection', hardware_id='r1')
+    stale.level, stale.message = DiagnosticStatus.STALE, 'no frame on /r1/image for 9 s'
+    latched = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
+    served = Served(processes, None)
+    with NodeProbe('/r1', 'consensus_node') as node, browser_page() as page:
+        statuses = node.publisher(msg.SwarmStatus, 'swarm_status', latched)
+        diagnostics = node.publisher(DiagnosticArray, '/diagnostics')
+        page.goto(served.url)
+
+        def rows() -> list[str]:
+            statuses.publish(status)
+            diagnostics.publish(DiagnosticArray(status=[working, stale]))
+            found = page.inner_text('#detectors').splitlines()
+            return found if len(found) == 2 else []
+
+        assert [row.split('\t') for row in node.wait_for(rows)] == [
+            ['r1/front', 'm.onnx', 'working', '9.5', EVIL, ''],
+            ['r1/rear', '', 'not working', '-', '-', stale.message],
+        ]
+        keep_screenshot(page, 'detectors')
 
 
 def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes):

@@ -140,13 +140,14 @@ def test_the_command_prints_what_there_is(swarm, probe):
     rows = {line.split()[0]: line for line in out.splitlines() if line.strip()}
     assert all('alive' in rows[robot] for robot in swarm.names)
     assert any('goal' in line and 'dock' in line and 'DECIDED' in line for line in out.splitlines())
-    while (found := top('--swarm', 'other')) == (1, '', 'no robot is heard\n'):
+    nobody = 'no robot is heard on a swarm_status topic'
+    while (found := top('--swarm', 'other')) == (1, '', f'{nobody}\n'):
         assert time.monotonic() < deadline
-    assert found == (1, '', 'no robot is heard; there are: test_swarm\n')
+    assert found == (1, '', f'{nobody}; there are: test_swarm\n')
 
 
 def test_where_nobody_is_it_says_so_and_a_senseless_period_is_refused(ros_environment):
-    assert top() == (1, '', 'no robot is heard\n')
+    assert top() == (1, '', 'no robot is heard on a swarm_status topic\n')
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
 
 

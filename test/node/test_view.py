@@ -168,7 +168,8 @@ def test_it_is_silent_while_it_is_inactive_and_shows_the_swarm_that_it_is_told(
 ):
     start_view(processes, swarm='other', period=0.1)
     screen = Screen(probe)
-    screen.wait_for(lambda: screen.texts('headline') == ['no robot is heard yet'])
+    nobody = ['no robot is heard on a swarm_status topic yet']
+    screen.wait_for(lambda: screen.texts('headline') == nobody)
     assert probe.change_state('/view_node', Transition.TRANSITION_DEACTIVATE)
     screen.wait_for(lambda: not screen.layer('headline'))
     drawn = len(screen)

@@ -36,7 +36,7 @@ const rate = (value) =>
     : value >= 1e3 ? `${(value / 1e3).toFixed(1)} kB/s` : `${value.toFixed(0)} B/s`;
 
 function headline(picture) {
-  if (!picture.swarm) return 'no robot is heard yet';
+  if (!picture.swarm) return 'no robot is heard on a swarm_status topic yet';
   const heard = picture.robots.filter((row) => row.heard).length;
   return [
     `swarm ${picture.swarm}`,
@@ -92,6 +92,27 @@ function showRobots(picture) {
         known ? (row.has_quorum ? 'yes' : ['NO', 'no']) : '',
         ...[row.term, row.commit_index, row.applied_index].map((n) => (known ? `${n}` : '')),
         known ? `${row.refused_frames}` : '',
+      ],
+    };
+  }));
+}
+
+const DETECTOR_LOOKS = { working: 'alive', warning: 'suspect', waiting: 'suspect' };
+
+function showDetectors({ detectors }) {
+  $('detection').hidden = !detectors.length;
+  rows($('detectors'), detectors.map((row) => {
+    const look = DETECTOR_LOOKS[row.state] ?? 'dead';
+    return {
+      data: { robot: row.robot, state: row.state },
+      cells: [
+        `${row.robot}/${row.node}`,
+        row.model,
+        [row.state, look],
+        `${row.rate_hz ?? '-'}`,
+        row.old_s === null ? [row.detections || '-', 'choice sees']
+          : [`${row.old_s.toFixed(0)} s ago: ${row.detections}`, 'sees'],
+        [row.problem, `${look} sees`],
       ],
     };
   }));
@@ -238,6 +259,7 @@ function show(picture) {
   $('network').className = network(picture) ? 'bad' : '';
   draw($('graph'), picture);
   showRobots(picture);
+  showDetectors(picture);
   showLinks(picture);
   showBudgets(picture);
   showSubjects(picture);

@@ -114,8 +114,9 @@ def test_who_hears_nobody_is_told_where_it_listens(
     monkeypatch.setattr(_silence, 'SILENCE_S', 0.0)
     monkeypatch.setenv('ROS_DOMAIN_ID', '77')
     for heard in (1, 0):
-        _silence.warn_of_silence(lambda heard=heard: heard).join()
-        assert ('no robot is heard on ROS_DOMAIN_ID 77' in capsys.readouterr().err) == (not heard)
+        _silence.warn_of_silence(lambda heard=heard: heard, '/frames').join()
+        said = capsys.readouterr().err
+        assert ('no robot is heard on /frames, on ROS_DOMAIN_ID 77' in said) == (not heard)
 
 
 def test_what_is_not_a_frame_of_ours_is_said_to_be_so() -> None:

@@ -317,7 +317,7 @@ def test_too_large_a_request_and_a_robot_that_is_gone() -> None:
         async with client.post('/api/transfer', json={}, headers=WITH_TOKEN) as response:
             assert (response.status, await response.json()) == (
                 503,
-                {'error': 'no robot is heard'},
+                {'error': 'no robot is heard on a swarm_status topic'},
             )
 
     talk(question)

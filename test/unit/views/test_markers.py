@@ -296,7 +296,9 @@ def test_names_that_others_chose_are_texts_and_no_longer_than_can_be_shown(swarm
 def test_nobody_yet_is_said() -> None:
     found = markers(Picture().look(0), {}, SIZE)
     check(found)
-    assert [(each.layer, each.text) for each in found] == [('headline', 'no robot is heard yet')]
+    assert [(each.layer, each.text) for each in found] == [
+        ('headline', 'no robot is heard on a swarm_status topic yet')
+    ]
 
 
 @pytest.mark.parametrize('size', [0.05, 20.0])

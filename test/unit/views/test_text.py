@@ -36,7 +36,7 @@ def swarm() -> Swarm:
 
 
 def test_nobody_yet() -> None:
-    assert shown(Picture().look(0)).strip() == 'no robot is heard yet'
+    assert shown(Picture().look(0)).strip() == 'no robot is heard on a swarm_status topic yet'
 
 
 def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
