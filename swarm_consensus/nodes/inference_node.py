@@ -281,8 +281,8 @@ class InferenceNode(ManagedNode):
     def _say_ready(self, model: Network) -> None:
         assert self._subscription is not None
         info = model.info
-        if info.fallback:
-            self.get_logger().warning(info.fallback)
+        for warning in filter(None, (info.fallback, *info.warnings)):
+            self.get_logger().warning(warning)
         task = 'detector' if self._detects else f'for {self._subject!r}'
         self.get_logger().info(
             f'{info.path.name} ({info.sha256[:12]}) {task}: '
