@@ -10,6 +10,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._printing import escaped
+from swarm_consensus.feed.formats import format_of
 
 if TYPE_CHECKING:
     from swarm_consensus.recording.replay import Replayed
@@ -81,7 +82,18 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
 def _files(paths: Sequence[Path]) -> Iterator[Path]:
     for path in paths:
         # An empty folder is said to be no recording, as a file would be.
-        yield from (sorted(path.glob('*.mcap')) if path.is_dir() else ()) or (path,)
+        listed = path.is_dir() and not (path / 'metadata.yaml').exists()
+        yield from (sorted(path.glob('*.mcap')) if listed else ()) or (path,)
+
+
+def _refuse_sensor_data(path: Path) -> None:
+    """Raise ValueError for what `swarm feed` plays; only its content tells an MCAP file apart."""
+    found = format_of(path) if path.exists() and path.suffix != '.mcap' else None
+    if found is not None:
+        raise ValueError(
+            f'{path}: this is {found.value}, not the recording of a robot. To play it into robots, '
+            f'use `swarm feed {path}`'
+        )
 
 
 def _explain(folders: Sequence[Path], mission: str) -> int:
@@ -116,6 +128,7 @@ def run(arguments: argparse.Namespace) -> int:
     worst = 0
     for path in _files(arguments.file):
         try:
+            _refuse_sensor_data(path)
             found = replay(path, lambda begun: runtime_maker(begun, arguments.keys))
         except (ValueError, KeysError, OSError) as error:
             text = str(error)

@@ -156,8 +156,9 @@ def read_journal(path: Path) -> Iterator[Any]:
 def _channel(path: Path, channel: Channel) -> int:
     if not channel.topic.endswith(_TOPIC):
         raise JournalError(
-            f'{path}: this is what `swarm record` heard, for Foxglove and `ros2 bag`; only what a '
-            'robot took in can be replayed, which its parameter `record` writes down'
+            f'{path}: this is a recording of topics, as `swarm record` and `ros2 bag` write them; '
+            'only what a robot recorded with its parameter `record` can be replayed. To play '
+            f'sensor data into robots, use `swarm feed {path}`'
         )
     return channel.id
 

@@ -65,7 +65,7 @@ RULES = {
     'event_log': rule('protocols storage', ''),
     'memory': rule('protocols storage', 'numpy onnxruntime tokenizers huggingface_hub'),
     'transport': rule('protocols', 'numpy msgspec zstandard cryptography nacl yaml'),
-    'composition': rule('protocols decision', 'yaml'),
+    'composition': rule('protocols decision inference', 'yaml'),
     'runtime': rule('protocols decision missions storage transport', 'numpy'),
     'simulation': rule(
         'protocols decision missions storage event_log transport runtime', 'numpy mujoco'
@@ -81,6 +81,7 @@ RULES = {
     'client': Rule(BELOW_NODES | {'nodes'}, None, ros=True),
     'workers': Rule(BELOW_NODES | {'nodes', 'client'}, None, ros=True),
     'live': Rule(BELOW_NODES | {'nodes', 'client', 'views', 'agents'}, None, ros=True),
+    'feed': Rule(BELOW_NODES | {'nodes', 'live', 'views'}, None, ros=True),
     'agents': Rule(BELOW_NODES | {'nodes', 'client'}, None, ros=True),
     'cli': Rule(None, None, ros=True),
     'demo': Rule(None, None, ros=True),

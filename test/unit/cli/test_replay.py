@@ -61,7 +61,7 @@ def test_files_that_are_no_recordings(tmp_path: Path, capsys: pytest.CaptureFixt
     error = capsys.readouterr().err
     assert f'{file}: no recording' in error and 'none' in error
     assert f'{empty}: no recording: it is empty' in error
-    assert f'{heard}: this is what `swarm record` heard' in error
+    assert f'{heard}: this is a recording of topics' in error and f'`swarm feed {heard}`' in error
     # Of a folder, all that are in it.
     assert main(['replay', str(tmp_path)]) == 2
     assert set(error.splitlines()[:3]) == set(capsys.readouterr().err.splitlines())

@@ -1,0 +1,215 @@
+"""Play a recording, a video, a directory of images or a webcam into robots."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Sequence
+from contextlib import ExitStack
+import math
+import os
+from pathlib import Path
+import signal
+import sys
+from typing import TYPE_CHECKING
+
+from swarm_consensus.cli._printing import escaped
+from swarm_consensus.feed.formats import open_source, require
+from swarm_consensus.feed.source import SECOND, FeedError, Item, Source
+
+if TYPE_CHECKING:
+    from swarm_consensus.feed.player import Player
+    from swarm_consensus.feed.results import Results
+
+LABELS_SHOWN = 10
+# The longest time for the robot of --model to load it. If that fails, it is reported at once.
+MODEL_WAIT_S = 600.0
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument(
+        'source',
+        type=Path,
+        help='rosbag2 directory, .mcap or .db3 file, video, image, directory of images, or a '
+        'webcam such as /dev/video0',
+    )
+    who = parser.add_mutually_exclusive_group()
+    who.add_argument('--robots', help='feed only these robots, joined by commas (default: all)')
+    who.add_argument(
+        '--model', type=Path, metavar='FILE', help='start a robot with this ONNX detector to feed'
+    )
+    parser.add_argument(
+        '-o',
+        '--output',
+        type=Path,
+        metavar='FILE',
+        help='write a video with the boxes of the detector (.mp4, .mkv, .mov or .webm); implies '
+        '--every-frame',
+    )
+    parser.add_argument(
+        '--every-frame', action='store_true', help='wait for the detectors, so they skip no image'
+    )
+    parser.add_argument(
+        '--topic',
+        action='append',
+        default=[],
+        metavar='FROM[:=TO]',
+        help='use this topic of the recording where several fit, or play it on the topic TO of '
+        'each robot; may be repeated',
+    )
+    parser.add_argument('--loop', action='store_true', help='repeat the source until Ctrl-C')
+    for name, default, unit, text in (
+        ('--rate', 1.0, 'FACTOR', 'speed relative to real time'),
+        ('--fps', 5.0, 'HZ', 'frame rate of a directory of images'),
+        ('--wait', 10.0, 'SECONDS', 'how long to look for robots'),
+        ('--timeout', 60.0, 'SECONDS', 'how long a detector may take for one image'),
+    ):
+        parser.add_argument(
+            name, type=_positive, default=default, metavar=unit, help=f'{text} ({default:g})'
+        )
+
+
+def _positive(text: str) -> float:
+    try:
+        number = float(text)
+    except ValueError:
+        number = math.nan
+    if not 0.001 <= number <= 1e6:
+        raise argparse.ArgumentTypeError(f'{text!r} is not a number from 0.001 to 1000000')
+    return number
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb; 0: played to the end, 1: it failed, 130: interrupted."""
+    # Loopback unless the user's environment opens it, as everywhere.
+    os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
+    # After SIGTERM too, the video has to be finished and the robot of --model ended.
+    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        _feed(arguments)
+    except FeedError as error:
+        print('\n'.join(map(escaped, str(error).splitlines())), file=sys.stderr)
+        return 1
+    finally:
+        signal.signal(signal.SIGTERM, before)
+    return 0
+
+
+def _feed(arguments: argparse.Namespace) -> None:
+    # Imported late, so that `swarm --help` does not wait for ROS.
+    from swarm_consensus.feed.local_robot import LocalRobot
+    from swarm_consensus.feed.player import Player
+    from swarm_consensus.feed.robots import find_consumers, publisher_of
+    from swarm_consensus.feed.routes import parse_choices, plan
+    from swarm_consensus.feed.session import Session
+
+    source = open_source(arguments.source, arguments.fps)
+    choices = parse_choices(arguments.topic, source.streams)
+    if arguments.output:
+        require('av', 'writing a video')
+        from swarm_consensus.feed.video import check_output
+
+        check_output(arguments.output, arguments.source)
+    with ExitStack() as stack:
+        if arguments.model:
+            robot = stack.enter_context(LocalRobot(arguments.model))
+            _say(f'starting the robot {robot.name} with {arguments.model}')
+            session = stack.enter_context(Session(robot.check))
+            consumers = find_consumers(session, [robot.name], MODEL_WAIT_S)
+        else:
+            session = stack.enter_context(Session())
+            names = [name.strip() for name in (arguments.robots or '').split(',') if name.strip()]
+            consumers = find_consumers(session, names, arguments.wait)
+        planned = plan(
+            source.streams, consumers, choices, lambda topic: publisher_of(session.node, topic)
+        )
+        for route in planned.routes:
+            _say(f'{route.stream.name} -> {route.topic}')
+        for warning in planned.warnings:
+            _say(f'warning: {warning}', error=True)
+        player = Player(session, planned, arguments.rate, arguments.timeout)
+        every_frame = arguments.every_frame or arguments.output is not None
+        if every_frame and not player.results:
+            raise FeedError('--output and --every-frame need a detector; the robots only classify')
+        stack.callback(_report, player, every_frame)
+        with ExitStack() as videos:
+            if arguments.output:
+                _open_videos(videos, player.results, arguments)
+            player.connect()
+            _play(player, source, every_frame, repeat=False)
+        if arguments.loop:
+            _say('repeating until Ctrl-C')
+            _play(player, source, every_frame, repeat=True)
+
+
+def _open_videos(
+    stack: ExitStack, results: Sequence[Results], arguments: argparse.Namespace
+) -> None:
+    """Give each detector a video, which is finished when the stack closes."""
+    from swarm_consensus.feed.video import VideoWriter, check_output
+
+    def finish(each: Results, writer: VideoWriter) -> None:
+        each.writer = None
+        writer.close()
+        if writer.frames:
+            _say(f'wrote {writer.path}: {writer.frames} frames')
+
+    for each in results:
+        path = arguments.output
+        if len(results) > 1:
+            path = path.with_stem(path.stem + each.consumer.node.replace('/', '-'))
+            check_output(path, arguments.source)
+        each.writer = VideoWriter(path)
+        stack.callback(finish, each, each.writer)
+
+
+def _play(player: Player, source: Source, every_frame: bool, repeat: bool) -> None:
+    from rich import progress
+    from rich.console import Console
+    from rich.table import Column
+
+    console = Console(stderr=True)
+    found = Column(no_wrap=True, overflow='ellipsis', ratio=1)
+    with progress.Progress(
+        progress.BarColumn(bar_width=25),
+        progress.TaskProgressColumn(),
+        progress.TextColumn('{task.completed:.1f} s played'),
+        progress.TimeRemainingColumn(),
+        progress.TextColumn('{task.description}', markup=False, table_column=found),
+        console=console,
+        expand=True,
+        transient=True,
+        disable=not console.is_terminal,
+    ) as bar:
+        task = bar.add_task('', total=source.duration_ns / SECOND if source.duration_ns else None)
+
+        def advance(item: Item) -> None:
+            newest = escaped(player.results[0].newest) if player.results else ''
+            bar.update(task, completed=item.time_ns / SECOND, description=newest)
+
+        player.play(source, every_frame, advance)
+        while repeat:
+            bar.reset(task)
+            player.play(source, every_frame, advance)
+
+
+def _report(player: Player, every_frame: bool) -> None:
+    if not player.messages:
+        return
+    _say(f'played {player.messages} messages')
+    for each in player.results:
+        counts = [f'{label} in {count}' for label, count in each.labels.most_common(LABELS_SHOWN)]
+        if len(each.labels) > LABELS_SHOWN:
+            counts.append(f'{len(each.labels) - LABELS_SHOWN} more labels')
+        _say(
+            f'{each.consumer.node} answered {each.answered} of {each.sent} images, and found '
+            f'{", ".join(counts) or "nothing"}'
+        )
+    if not every_frame and any(each.answered < each.sent - 1 for each in player.results):
+        _say('to skip no image, use --every-frame or a lower --rate')
+    for stage, problem in player.problems.items():
+        _say(f'warning: {stage}: {problem}', error=True)
+
+
+def _say(text: str, error: bool = False) -> None:
+    print(escaped(text), file=sys.stderr if error else sys.stdout, flush=True)

@@ -1,0 +1,82 @@
+"""Tells recordings, videos, directories of images and webcams apart, and opens them."""
+
+from __future__ import annotations
+
+from enum import Enum
+from importlib.util import find_spec
+from pathlib import Path
+
+from swarm_consensus.feed.source import FeedError, Source
+
+IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
+VIDEO_SUFFIXES = ('.avi', '.m4v', '.mkv', '.mov', '.mp4', '.mpeg', '.mpg', '.ts', '.webm')
+
+
+class Format(Enum):
+    """The kinds of sources."""
+
+    RECORDING = 'a ROS recording'
+    VIDEO = 'a video'
+    IMAGES = 'an image or a directory of images'
+    WEBCAM = 'a webcam'
+
+
+def format_of(path: Path) -> Format | None:
+    """Return the format that the name or the entries of a path suggest; None if there is none."""
+    if path.is_char_device():
+        return Format.WEBCAM
+    if path.suffix in ('.mcap', '.db3') or (path / 'metadata.yaml').is_file():
+        return Format.RECORDING
+    if image_files(path):
+        return Format.IMAGES
+    return Format.VIDEO if path.suffix.lower() in VIDEO_SUFFIXES else None
+
+
+def image_files(path: Path) -> list[Path]:
+    """Return the images in a directory, or the path itself if it is an image."""
+    return [
+        each
+        for each in (path.iterdir() if path.is_dir() else [path])
+        if each.suffix.lower() in IMAGE_SUFFIXES and not each.name.startswith('.')
+    ]
+
+
+def require(module: str, purpose: str) -> None:
+    """Raise FeedError if a module of the extra `feed` is not installed."""
+    if find_spec(module) is None:
+        raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av rosbags')
+
+
+def open_source(path: Path, fps: float) -> Source:
+    """
+    Open a source.
+
+    :param fps: frame rate of a directory of images.
+    :raises FeedError: it is missing or damaged, or its library is not installed.
+    """
+    if not path.exists():
+        raise FeedError(f'{path}: no such file or directory')
+    if path.suffix == '.bag':
+        raise FeedError(
+            f'{path} is a ROS 1 bag; convert it first: rosbags-convert --src {path} --dst DIRECTORY'
+        )
+    found = format_of(path)
+    if found is Format.RECORDING:
+        require('rosbags', 'reading a recording')
+        from swarm_consensus.feed.recording import Recording
+
+        return Recording(path)
+    if found is Format.IMAGES:
+        from swarm_consensus.feed.images import ImageFiles
+
+        return ImageFiles(path, image_files(path), fps)
+    if path.is_dir():
+        raise FeedError(
+            f'{path} has neither images nor the metadata.yaml of a rosbag2; to play an .mcap or '
+            '.db3 file in it, name that file'
+        )
+    require('av', 'reading a video')
+    from swarm_consensus.feed.video import VideoFile, Webcam
+
+    # FFmpeg reads many more formats than VIDEO_SUFFIXES lists.
+    return Webcam(str(path)) if found is Format.WEBCAM else VideoFile(path)

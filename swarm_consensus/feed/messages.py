@@ -1,0 +1,65 @@
+"""The ROS messages that are played: their types, their stamps, and conversions of images."""
+
+from __future__ import annotations
+
+from array import array
+import importlib
+import io
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+import PIL.Image
+from sensor_msgs.msg import CompressedImage, Image
+
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE
+from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.detection.drawing import as_rgb
+from swarm_consensus.inference.pixels import Pixels
+from swarm_consensus.nodes.picture_messages import PIXELS_MAX
+from swarm_consensus.nodes.sensors import read_image
+
+CAMERA_FRAME = 'camera'
+JPEG_QUALITY = 95
+
+
+def message_class(name: str) -> type:
+    """Return the class for a name such as `sensor_msgs/msg/Image`."""
+    module, _, kind = name.replace('/', '.').rpartition('.')
+    found: type = getattr(importlib.import_module(module), kind)
+    return found
+
+
+def headers(message: Any) -> list[Any]:
+    """Return the headers of a message; a TFMessage has one for each transform."""
+    return [each.header for each in getattr(message, 'transforms', [message])]
+
+
+def image_message(rgb: NDArray[np.uint8]) -> Image:
+    """Return an Image without a stamp for pixels [height, width, 3]."""
+    height, width = rgb.shape[:2]
+    message = Image(height=height, width=width, encoding='rgb8', step=3 * width)
+    message.header.frame_id = CAMERA_FRAME
+    message.data = array('B', rgb.tobytes())
+    return message
+
+
+def pixels_of(message: Image | CompressedImage) -> Pixels:
+    """Return the pixels of a raw or compressed image; raises FrameError."""
+    if isinstance(message, CompressedImage):
+        return decode(message.data, PIXELS_MAX)
+    return read_image(message, PIXELS_MAX)
+
+
+def converted(message: Any, wanted: str) -> Any:
+    """Return a message, compressed or decompressed if that type is wanted; raises FrameError."""
+    if wanted == IMAGE and isinstance(message, CompressedImage):
+        result = image_message(as_rgb(pixels_of(message)))
+    elif wanted == COMPRESSED_IMAGE and isinstance(message, Image):
+        file = io.BytesIO()
+        PIL.Image.fromarray(as_rgb(pixels_of(message))).save(file, 'JPEG', quality=JPEG_QUALITY)
+        result = CompressedImage(format='jpeg', data=array('B', file.getvalue()))
+    else:
+        return message
+    result.header = message.header
+    return result

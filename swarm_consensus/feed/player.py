@@ -1,0 +1,156 @@
+"""
+Publishes the messages of a source on the topics of the robots.
+
+The stamps of a recording are all moved to the present by one linear function, so images, depth and
+transforms still belong together. That also holds when the player waits for a slow detector: the
+stamps then fall behind the clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import time
+
+from diagnostic_msgs.msg import DiagnosticArray
+from rclpy.duration import Duration
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.feed.messages import converted, headers, message_class
+from swarm_consensus.feed.results import Results
+from swarm_consensus.feed.routes import Consumer, Input, Plan, Route
+from swarm_consensus.feed.session import Session
+from swarm_consensus.feed.source import SECOND, FeedError, Item, Role, Source
+from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.live.stage_statuses import stage_status
+from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.views.detectors import DETECTION, OK
+
+QOS = {
+    Role.TF: QoSProfile(depth=100),
+    Role.TF_STATIC: QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL),
+}
+SENSOR_QOS = QoSProfile(depth=5)
+DIAGNOSTICS_QOS = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
+# Nodes look for publishers once a second, and then subscribe or change to reliable delivery.
+SUBSCRIBE_S = 1.5
+DELIVERY_S = 2
+
+
+class Player:
+    """
+    Plays a source as a plan says.
+
+    :param rate: speed relative to real time.
+    :param timeout_s: how long a robot may take to subscribe, or to answer an image.
+    :ivar results: of each detector.
+    :ivar problems: the newest warning or error of each stage of the robots' perception.
+    """
+
+    def __init__(self, session: Session, plan: Plan, rate: float, timeout_s: float) -> None:
+        self._session = session
+        self._plan = plan
+        self._rate = rate
+        self._timeout_s = timeout_s
+        node = session.node
+        self._publishers = {
+            route.topic: node.create_publisher(
+                message_class(route.type), route.topic, QOS.get(route.stream.role, SENSOR_QOS)
+            )
+            for route in plan.routes
+        }
+        self.results = [Results(session, each) for each in plan.consumers if each.detections]
+        self.problems: dict[str, str] = {}
+        self.messages = 0
+        node.create_subscription(
+            DiagnosticArray, '/diagnostics', self._on_diagnostics, DIAGNOSTICS_QOS
+        )
+
+    def connect(self) -> None:
+        """Wait until the robots subscribe; raises FeedError."""
+        self._session.wait(SUBSCRIBE_S)
+        for consumer in self._plan.consumers:
+            for wanted in (consumer.sensor, *consumer.others):
+                if wanted.needed and wanted.topic in self._publishers:
+                    self._wait_for_subscription(consumer, wanted)
+
+    def play(self, source: Source, every_frame: bool, progress: Callable[[Item], None]) -> None:
+        """
+        Play a source once, and wait for the result of its last image.
+
+        :param every_frame: publish an image only after the detectors have answered the last one.
+        :param progress: called after each message.
+        :raises FeedError: the source is damaged, or a detector does not answer.
+        """
+        routes: dict[str, list[Route]] = {}
+        for route in self._plan.routes:
+            routes.setdefault(route.stream.name, []).append(route)
+        start_ns, start_s = 0, None
+        for item in source.items(list(routes)):
+            if start_s is None:
+                # Opening the source took time, and its first messages may not be played.
+                skipped_ns = round(item.time_ns / self._rate)
+                start_ns = time.time_ns() - skipped_ns
+                start_s = time.monotonic() - skipped_ns / SECOND
+            topics = [route.topic for route in routes[item.stream]]
+            detectors = [each for each in self.results if each.consumer.sensor.topic in topics]
+            self._session.wait(start_s + item.time_ns / self._rate / SECOND - time.monotonic())
+            if every_frame:
+                self._wait_for(detectors)
+            self._restamp(item, start_ns)
+            self._publish(item, routes[item.stream], detectors)
+            # In a recording, the depth image and transforms that follow have to be played first.
+            if every_frame and item.origin_ns is None:
+                self._wait_for(detectors)
+            progress(item)
+        if start_s is None:
+            raise FeedError('the source has no messages')
+        self._wait_for(self.results)
+        for publisher in self._publishers.values():
+            publisher.wait_for_all_acked(Duration(seconds=DELIVERY_S))
+
+    def _wait_for_subscription(self, consumer: Consumer, wanted: Input) -> None:
+        def subscribed() -> bool:
+            return self._publishers[wanted.topic].get_subscription_count() > 0
+
+        if not self._session.wait(self._timeout_s, subscribed):
+            raise FeedError(f'{consumer.node} does not subscribe to {wanted.topic}')
+
+    def _wait_for(self, detectors: list[Results]) -> None:
+        for each in detectors:
+            each.wait(self._publishers[each.consumer.sensor.topic].publish, self._timeout_s)
+
+    def _restamp(self, item: Item, start_ns: int) -> None:
+        for header in headers(item.message):
+            recorded_ns = stamp_to_ns(header.stamp)
+            if item.origin_ns is None:
+                stamp_ns = time.time_ns()
+            else:
+                time_ns = recorded_ns - item.origin_ns if recorded_ns > 0 else item.time_ns
+                stamp_ns = start_ns + round(time_ns / self._rate)
+            # A stamp of another clock, such as an old static transform, may leave the valid range.
+            stamp_ns = min(max(stamp_ns, 0), (2**31 - 1) * SECOND)
+            header.stamp.sec, header.stamp.nanosec = divmod(stamp_ns, SECOND)
+
+    def _publish(self, item: Item, routes: list[Route], detectors: list[Results]) -> None:
+        try:
+            messages = {kind: converted(item.message, kind) for kind in {r.type for r in routes}}
+        except FrameError as error:
+            at = f'{item.time_ns / SECOND:.1f} s'
+            raise FeedError(f'the image of {item.stream} at {at} is invalid: {error}') from error
+        self.messages += 1
+        for route in routes:
+            self._publishers[route.topic].publish(messages[route.type])
+            for each in detectors:
+                if each.consumer.sensor.topic == route.topic:
+                    each.expect(messages[route.type], item.time_ns)
+
+    def _on_diagnostics(self, message: DiagnosticArray) -> None:
+        for status in filter(None, map(stage_status, message.status)):
+            for each in self.results:
+                if status.stage == DETECTION:
+                    if status.node == each.consumer.node:
+                        each.note_status(status)
+                elif status.node.rpartition('/')[0] == each.consumer.namespace:
+                    # Before the first result, later stages only report that no data comes.
+                    if status.level != OK and each.answered:
+                        self.problems[f'{status.robot}: {status.stage}'] = status.message

@@ -1,0 +1,121 @@
+"""Follows what one detector finds in the images that are played, and draws it into a video."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable
+import time
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+from vision_msgs.msg import Detection2DArray
+
+from swarm_consensus.feed.messages import pixels_of
+from swarm_consensus.feed.routes import Consumer
+from swarm_consensus.feed.session import Session
+from swarm_consensus.feed.source import FeedError
+from swarm_consensus.inference.detection.detector import Boxes
+from swarm_consensus.inference.detection.drawing import draw
+from swarm_consensus.nodes.convert import stamp_to_ns
+from swarm_consensus.nodes.detector_status import summary
+from swarm_consensus.views.detectors import ERROR, StageStatus
+
+if TYPE_CHECKING:
+    from swarm_consensus.feed.video import VideoWriter
+
+DEPTH = 100
+# An image counts as lost after this time, or after so many times the slowest answer.
+RESEND_S, RESEND_FACTOR = 5.0, 3.0
+UNANSWERED_MAX = 10_000
+
+
+class Results:
+    """
+    The results of a detector. They are matched with the images by their stamps.
+
+    :ivar sent: number of images.
+    :ivar answered: number of images for which a result came.
+    :ivar labels: for each label, the number of images in which it was found.
+    :ivar newest: summary of the newest result.
+    :ivar writer: gets the newest image with its boxes when its result comes.
+    """
+
+    def __init__(self, session: Session, consumer: Consumer) -> None:
+        self.consumer = consumer
+        self.sent = self.answered = 0
+        self.labels: Counter[str] = Counter()
+        self.newest = ''
+        self.writer: VideoWriter | None = None
+        self._session = session
+        # Used as an ordered set of stamps.
+        self._unanswered: dict[int, None] = {}
+        # The newest image and its time in the source, until its result has come.
+        self._pending: tuple[Any, int] | None = None
+        self._sent_s = self._slowest_s = 0.0
+        self._status: StageStatus | None = None
+        session.node.create_subscription(
+            Detection2DArray, consumer.detections, self._on_detections, DEPTH
+        )
+
+    def expect(self, image: Any, time_ns: int) -> None:
+        """Note that an image was published."""
+        self.sent += 1
+        self._unanswered[stamp_to_ns(image.header.stamp)] = None
+        if len(self._unanswered) > UNANSWERED_MAX:
+            del self._unanswered[next(iter(self._unanswered))]
+        self._pending, self._sent_s, self._status = (image, time_ns), time.monotonic(), None
+
+    def note_status(self, status: StageStatus) -> None:
+        """Take in the diagnostic status of the detector."""
+        self._status = status
+
+    def wait(self, resend: Callable[[Any], None], timeout_s: float) -> None:
+        """
+        Wait for the result of the newest image, and send that again if it seems lost.
+
+        :raises FeedError: the detector rejects the image, or does not answer in time.
+        """
+        deadline_s = time.monotonic() + timeout_s
+        while self._pending is not None:
+            left_s = deadline_s - time.monotonic()
+            if left_s <= 0.0 or self._rejects():
+                within = '' if self._rejects() else f' within {timeout_s:g} s (--timeout)'
+                reason = f'; it reports: {self._status.message}' if self._status else ''
+                raise FeedError(
+                    f'no result on {self.consumer.detections} for image {self.sent} on '
+                    f'{self.consumer.sensor.topic}{within}{reason}'
+                )
+            patience_s = min(left_s, max(RESEND_S, RESEND_FACTOR * self._slowest_s))
+            if not self._session.wait(patience_s, lambda: not self._pending or self._rejects()):
+                resend(self._pending[0])
+
+    def _rejects(self) -> bool:
+        return self._status is not None and self._status.level == ERROR
+
+    def _on_detections(self, message: Detection2DArray) -> None:
+        stamp_ns = stamp_to_ns(message.header.stamp)
+        if stamp_ns not in self._unanswered:
+            return  # The image was sent twice, or by another publisher.
+        del self._unanswered[stamp_ns]
+        found = [each for each in message.detections if each.results]
+        labels = [each.results[0].hypothesis.class_id for each in found]
+        scores = [each.results[0].hypothesis.score for each in found]
+        self.answered += 1
+        self.labels.update(dict.fromkeys(labels, 1))
+        self.newest = summary(labels, scores)
+        if self._pending is None or stamp_to_ns(self._pending[0].header.stamp) != stamp_ns:
+            return
+        (image, time_ns), self._pending = self._pending, None
+        self._slowest_s = max(self._slowest_s, time.monotonic() - self._sent_s)
+        if self.writer is not None:
+            # A label keeps its number, and so its colour, for the whole video.
+            known = list(self.labels)
+            classes = np.array([known.index(label) for label in labels], np.intp)
+            corners = np.array([_corners(each.bbox) for each in found], np.float32).reshape(-1, 4)
+            boxes = Boxes(corners, np.array(scores), classes)
+            self.writer.write(draw(pixels_of(image), boxes, known), time_ns)
+
+
+def _corners(box: Any) -> tuple[float, float, float, float]:
+    x, y = box.center.position.x, box.center.position.y
+    return x - box.size_x / 2, y - box.size_y / 2, x + box.size_x / 2, y + box.size_y / 2

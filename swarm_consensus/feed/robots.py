@@ -1,0 +1,169 @@
+"""
+Finds the inference nodes that run, and the topics on which they take sensor data.
+
+Most of these topics are read from the parameters of a node, because it subscribes to them only
+after they have a publisher.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+import os
+import time
+from typing import Any
+
+from rcl_interfaces.srv import GetParameters, ListParameters
+from rclpy.node import Node, NodeNameNonExistentError
+from rclpy.parameter import parameter_value_to_python
+
+from swarm_consensus.composition.node_names import CONSENSUS_NODE
+from swarm_consensus.composition.picture_topics import beside, camera_info_topic
+from swarm_consensus.feed.routes import Consumer, Input, resolved
+from swarm_consensus.feed.session import NODE, Session
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Role
+from swarm_consensus.inference.spec import InputKind
+from swarm_consensus.nodes.sensors import TOPICS
+
+# Only an inference_node that has loaded its model offers this service.
+ADOPT_MODEL = 'swarm_consensus/srv/AdoptModel'
+DETECTIONS = 'vision_msgs/msg/Detection2DArray'
+TF_MESSAGE = 'tf2_msgs/msg/TFMessage'
+SENSORS = {
+    InputKind.IMAGE: (Role.IMAGE, IMAGE),
+    InputKind.COMPRESSED_IMAGE: (Role.IMAGE, COMPRESSED_IMAGE),
+    InputKind.LASER_SCAN: (Role.SCAN, 'sensor_msgs/msg/LaserScan'),
+}
+# Discovery counts as complete when no further node has appeared for this long.
+QUIET_S = 2.0
+LOOK_S = 0.25
+CALL_S, CALLS_MAX = 3.0, 10
+
+
+def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[Consumer]:
+    """
+    Return the inference nodes that take images or scans.
+
+    :param robots: their names; empty: all that are found.
+    :raises FeedError: a robot has no such node after `wait_s`.
+    """
+    found: dict[tuple[str, str], Consumer | None] = {}
+    changed_s = start_s = time.monotonic()
+    while True:
+        for name, namespace in session.node.get_node_names_and_namespaces():
+            if (name, namespace) not in found and _is_inference(session.node, name, namespace):
+                found[name, namespace] = _consumer(session, name, namespace)
+                changed_s = time.monotonic()
+        running = {each.robot for each in found.values() if each}
+        missing = [robot for robot in robots if robot not in running]
+        if running and not missing:
+            if time.monotonic() - changed_s >= QUIET_S:
+                break
+        elif time.monotonic() - start_s >= wait_s:
+            raise FeedError(_not_found(missing, sorted(running)))
+        session.wait(LOOK_S)
+    chosen = [each for each in found.values() if each and (not robots or each.robot in robots)]
+    for each in chosen:
+        if each.sim_time:
+            raise FeedError(
+                f'{each.node} runs on simulated time, and would reject stamps of the present; '
+                'start it without use_sim_time'
+            )
+    return sorted(chosen, key=lambda each: each.node)
+
+
+def publisher_of(node: Node, topic: str) -> str:
+    """Return a node that publishes sensor data on a topic; '' if there is none."""
+    for each in node.get_publishers_info_by_topic(topic):
+        # A feed that was killed stays in the graph for a while; consensus_node corrects the frame.
+        if each.node_name not in (NODE, CONSENSUS_NODE):
+            return resolved(each.node_name, each.node_namespace.rstrip('/'))
+    return ''
+
+
+def _not_found(missing: Sequence[str], running: Sequence[str]) -> str:
+    who = f'no inference_node of {", ".join(missing)}' if missing else 'no robot'
+    domain = os.environ.get('ROS_DOMAIN_ID') or '0'
+    advice = 'start the robots with `swarm up`, or run a detector here with --model'
+    if running:
+        advice = f'these robots do: {", ".join(running)}'
+    return f'{who} listens to images or scans on ROS_DOMAIN_ID {domain}; {advice}'
+
+
+def _is_inference(node: Node, name: str, namespace: str) -> bool:
+    try:
+        services = node.get_service_names_and_types_by_node(name, namespace)
+    except NodeNameNonExistentError:
+        return False
+    return any(ADOPT_MODEL in types for _, types in services)
+
+
+def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
+    """Describe an inference_node; None if its model takes a tensor."""
+    base = namespace.rstrip('/')
+    values = _parameters(session, f'{base}/{name}')
+    kind = InputKind(values['input'])
+    if kind not in SENSORS:
+        return None
+    try:
+        taken = session.node.get_subscriber_names_and_types_by_node(name, namespace)
+        published = session.node.get_publisher_names_and_types_by_node(name, namespace)
+    except NodeNameNonExistentError:
+        raise FeedError(f'{base}/{name} has ended') from None
+
+    def in_graph(topics: Sequence[tuple[str, Sequence[str]]], kind: str, usual: str) -> str:
+        """Return the usual name of a topic, or its name after a remapping."""
+        names = [topic for topic, types in topics if kind in types]
+        usual = resolved(usual, base)
+        return usual if usual in names or not names else names[0]
+
+    role, message_type = SENSORS[kind]
+    topic = values['topic'] or TOPICS[kind]
+    others = [Input(Role.ODOMETRY, f'{base}/odom', needed=False)]
+    if values.get('places', 'none') != 'none':
+        # Older releases take transforms only from /tf and /tf_static.
+        static = [each for each in taken if each[0].endswith('static')]
+        moving = [each for each in taken if each not in static]
+        others += [
+            Input(Role.CAMERA_INFO, resolved(camera_info_topic(values), base)),
+            Input(Role.TF, in_graph(moving, TF_MESSAGE, 'tf'), needed=False),
+            Input(Role.TF_STATIC, in_graph(static, TF_MESSAGE, 'tf_static'), needed=False),
+            *_range_inputs(values, topic, base),
+        ]
+    detects = values.get('task') == 'detection'
+    return Consumer(
+        robot=values['robot'] or base.rpartition('/')[2],
+        node=f'{base}/{name}',
+        sensor=Input(role, in_graph(taken, message_type, topic), message_type),
+        others=tuple(others),
+        detections=in_graph(published, DETECTIONS, 'detections') if detects else '',
+        sim_time=values['use_sim_time'],
+    )
+
+
+def _range_inputs(values: Mapping[str, Any], images: str, namespace: str) -> list[Input]:
+    defaults = {
+        'depth': (Role.DEPTH, beside(images, 'depth/image_raw')),
+        'scan': (Role.SCAN, 'scan'),
+        'cloud': (Role.CLOUD, 'points'),
+    }
+    if values['places'] not in defaults:
+        return []
+    role, topic = defaults[values['places']]
+    return [Input(role, resolved(values['places_topic'] or topic, namespace))]
+
+
+def _parameters(session: Session, node: str) -> dict[str, Any]:
+    names = _call(session, ListParameters, f'{node}/list_parameters').result.names
+    values = _call(session, GetParameters, f'{node}/get_parameters', names=names).values
+    return dict(zip(names, map(parameter_value_to_python, values), strict=True))
+
+
+def _call(session: Session, kind: Any, service: str, **fields: Any) -> Any:
+    # The client lives as long as the node. A first response may be lost during discovery.
+    client = session.node.create_client(kind, service)
+    for _ in range(CALLS_MAX):
+        if session.wait(CALL_S, client.service_is_ready):
+            future = client.call_async(kind.Request(**fields))
+            if session.wait(CALL_S, future.done):
+                return future.result()
+    raise FeedError(f'no response from {service}')

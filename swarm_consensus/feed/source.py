@@ -1,0 +1,77 @@
+"""What every source of sensor data offers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from enum import Enum
+from typing import Any, Protocol
+
+from swarm_consensus.protocols.values import value
+
+SECOND = 1_000_000_000
+IMAGE, COMPRESSED_IMAGE = 'sensor_msgs/msg/Image', 'sensor_msgs/msg/CompressedImage'
+
+
+class FeedError(Exception):
+    """Feeding cannot start or continue; the message is meant for the user."""
+
+
+class Role(Enum):
+    """What a topic carries."""
+
+    IMAGE = 'images'
+    DEPTH = 'depth images'
+    CAMERA_INFO = 'camera_info'
+    SCAN = 'scans'
+    CLOUD = 'point clouds'
+    ODOMETRY = 'odometry'
+    POSE = 'poses'
+    TF = 'transforms'
+    TF_STATIC = 'static transforms'
+
+
+@value
+class Stream:
+    """
+    A topic of a recording, or the images of another source.
+
+    :param type: of its messages, such as `sensor_msgs/msg/Image`.
+    """
+
+    name: str
+    type: str
+    role: Role
+
+
+@value
+class Item:
+    """
+    One message of a source.
+
+    :param time_ns: when it is due, from the start of the source.
+    :param origin_ns: the start of the source on the clock of the message's stamps. None: the
+        message has no stamps, and gets the time of its publication.
+    """
+
+    stream: str
+    time_ns: int
+    message: Any
+    origin_ns: int | None = None
+
+
+class Source(Protocol):
+    """
+    Sensor data that can be played, also repeatedly.
+
+    :ivar duration_ns: None if it is unknown, or the source has no end.
+    """
+
+    streams: Sequence[Stream]
+    duration_ns: int | None
+
+    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+        """
+        Yield the messages of these streams from the start; the first stream sets the pace.
+
+        :raises FeedError: the source is damaged.
+        """

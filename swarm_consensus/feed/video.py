@@ -1,0 +1,203 @@
+"""Video files and webcams as sources, and the video that is written; with PyAV (FFmpeg)."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from fractions import Fraction
+from pathlib import Path
+import threading
+import time
+
+import av
+from av.container import InputContainer
+from av.video.stream import VideoStream
+import numpy as np
+from numpy.typing import NDArray
+from PIL import Image, ImageOps
+
+from swarm_consensus.feed.messages import image_message
+from swarm_consensus.feed.source import IMAGE, SECOND, FeedError, Item, Role, Stream
+
+# Assumed for a stream that has neither timestamps nor a frame rate.
+DEFAULT_FPS = 25
+# A file that ends this much before its declared duration is truncated.
+MISSING_MAX_NS = SECOND
+WEBCAM_TIMEOUT_S = 10.0
+TIME_BASE = Fraction(1, 1000)
+CODECS = {'.mp4': 'h264', '.mkv': 'h264', '.mov': 'h264', '.webm': 'vp9'}
+
+
+@contextmanager
+def _opened(name: str, device: str | None = None) -> Iterator[InputContainer]:
+    """Open a file or a device, and turn the errors of FFmpeg into FeedError."""
+    try:
+        with av.open(name, format=device) as container:
+            if not container.streams.video:
+                raise FeedError(f'{name} has no video stream')
+            yield container
+    except av.FFmpegError as error:
+        what = 'a webcam' if device else 'a video'
+        raise FeedError(f'{name} cannot be read as {what}: {error.strerror}') from error
+
+
+def _upright(frame: av.VideoFrame) -> NDArray[np.uint8]:
+    # Phones store the image as the sensor took it, together with the angle to turn it by.
+    rgb = np.asarray(frame.to_ndarray(format='rgb24'), np.uint8)
+    return np.rot90(rgb, round(frame.rotation / 90))
+
+
+class VideoFile:
+    """Plays the first video stream of a file; see `Source`."""
+
+    def __init__(self, path: Path) -> None:
+        # FFmpeg takes a relative name with a colon for a URL.
+        self._name = str(path.absolute())
+        self.streams: Sequence[Stream] = [Stream(str(path), IMAGE, Role.IMAGE)]
+        self.duration_ns: int | None = None
+        with _opened(self._name) as container:
+            stream = container.streams.video[0]
+            self._period_ns = round(SECOND / (stream.guessed_rate or DEFAULT_FPS))
+            if stream.duration and stream.time_base:
+                self.duration_ns = round(stream.duration * stream.time_base * SECOND)
+            elif container.duration:
+                self.duration_ns = container.duration * SECOND // av.time_base
+            # The duration of the container may be that of a longer audio stream.
+            self._exact = bool(stream.duration) or len(container.streams) == 1
+
+    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+        """See Source."""
+        first_s, end_ns = None, 0
+        with _opened(self._name) as container:
+            for frame in container.decode(video=0):
+                time_ns = end_ns
+                if frame.pts is not None:
+                    first_s = frame.time if first_s is None else first_s
+                    time_ns = round((frame.time - first_s) * SECOND)
+                shown_ns = round((frame.duration or 0) * (frame.time_base or 0) * SECOND)
+                end_ns = time_ns + (shown_ns or self._period_ns)
+                yield Item(streams[0], time_ns, image_message(_upright(frame)))
+        if self._exact and self.duration_ns and end_ns < self.duration_ns - MISSING_MAX_NS:
+            raise FeedError(
+                f'{self._name} is truncated: it ends after {end_ns / SECOND:.1f} s of '
+                f'{self.duration_ns / SECOND:.1f} s'
+            )
+
+
+class Webcam:
+    """
+    Plays the newest image of a camera; see `Source`.
+
+    :param device: the input device of FFmpeg that opens `name`.
+    """
+
+    def __init__(self, name: str, device: str = 'v4l2') -> None:
+        self._name, self._device = name, device
+        self.streams: Sequence[Stream] = [Stream(name, IMAGE, Role.IMAGE)]
+        self.duration_ns: int | None = None
+        self._changed = threading.Condition()
+        self._newest: av.VideoFrame | FeedError | None = None
+        with _opened(name, device):
+            pass  # A wrong device is reported before robots are looked for.
+
+    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+        """See Source."""
+        # The driver queues images. A thread drains it, so that a slow consumer gets no old ones.
+        stop = threading.Event()
+        thread = threading.Thread(target=self._capture, args=(stop,), name='webcam', daemon=True)
+        thread.start()
+        start_ns = time.monotonic_ns()
+        try:
+            while True:
+                with self._changed:
+                    self._changed.wait_for(lambda: self._newest is not None, WEBCAM_TIMEOUT_S)
+                    newest, self._newest = self._newest, None
+                if newest is None:
+                    raise FeedError(f'no image from {self._name} for {WEBCAM_TIMEOUT_S:g} s')
+                if isinstance(newest, FeedError):
+                    raise newest
+                time_ns = time.monotonic_ns() - start_ns
+                yield Item(streams[0], time_ns, image_message(_upright(newest)))
+        finally:
+            stop.set()
+            thread.join(1.0)
+
+    def _capture(self, stop: threading.Event) -> None:
+        try:
+            with _opened(self._name, self._device) as container:
+                for frame in container.decode(video=0):
+                    if stop.is_set():
+                        return
+                    self._offer(frame)
+            self._offer(FeedError(f'{self._name} delivers no more images'))
+        except FeedError as error:
+            self._offer(error)
+
+    def _offer(self, newest: av.VideoFrame | FeedError) -> None:
+        with self._changed:
+            self._newest = newest
+            self._changed.notify()
+
+
+def check_output(path: Path, source: Path) -> None:
+    """Raise FeedError if no video can be written to this path."""
+    if path.suffix.lower() not in CODECS:
+        raise FeedError(f'{path}: the name of the output must end with {", ".join(CODECS)}')
+    if path.exists() and path.samefile(source):
+        raise FeedError(f'{path} is the source; give the output another name')
+    if not path.absolute().parent.is_dir():
+        raise FeedError(f'{path} cannot be written: there is no directory {path.parent}')
+
+
+class VideoWriter:
+    """
+    Writes images with their times. The file is created with the first one, and has its size.
+
+    :ivar frames: how many were written.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.frames = 0
+        self._stream: VideoStream | None = None
+        self._pts = -1
+        self._container = av.open(str(path.absolute()), 'w')
+
+    def write(self, rgb: NDArray[np.uint8], time_ns: int) -> None:
+        """Append an image [height, width, 3]; raises FeedError."""
+        height, width = rgb.shape[:2]
+        with self._errors():
+            stream = self._stream = self._stream or self._add_stream(width, height)
+            if (width + width % 2, height + height % 2) == (stream.width, stream.height):
+                rgb = np.pad(rgb, ((0, height % 2), (0, width % 2), (0, 0)), 'edge')
+            else:
+                rgb = np.asarray(ImageOps.pad(Image.fromarray(rgb), (stream.width, stream.height)))
+            frame = av.VideoFrame.from_ndarray(rgb, format='rgb24')
+            self._pts = max(self._pts + 1, round(time_ns / SECOND / TIME_BASE))
+            frame.pts, frame.time_base = self._pts, TIME_BASE
+            self._container.mux(stream.encode(frame))
+        self.frames += 1
+
+    def close(self) -> None:
+        """Finish the file; raises FeedError."""
+        with self._errors(), self._container:
+            if self._stream is not None:
+                self._container.mux(self._stream.encode(None))
+
+    def _add_stream(self, width: int, height: int) -> VideoStream:
+        stream = self._container.add_stream(CODECS[self.path.suffix.lower()])
+        assert isinstance(stream, VideoStream)
+        # Common players need yuv420p, which needs even sizes.
+        stream.width, stream.height = width + width % 2, height + height % 2
+        stream.pix_fmt = 'yuv420p'
+        stream.codec_context.time_base = TIME_BASE
+        stream.codec_context.max_b_frames = 0  # With irregular times they spoil the duration.
+        stream.codec_context.options = {'crf': '20', 'preset': 'veryfast'}
+        return stream
+
+    @contextmanager
+    def _errors(self) -> Iterator[None]:
+        try:
+            yield
+        except av.FFmpegError as error:
+            raise FeedError(f'{self.path} cannot be written: {error.strerror}') from error

@@ -1,0 +1,97 @@
+"""Which topic of a recording `swarm feed` plays into which input of a robot."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarm_consensus.feed.routes import Consumer, Input, parse_choices, plan
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Role, Stream
+
+
+def robot(name: str, kind: str = IMAGE) -> Consumer:
+    others = (
+        Input(Role.CAMERA_INFO, f'/{name}/camera/camera_info'),
+        Input(Role.DEPTH, f'/{name}/camera/depth/image_raw'),
+        Input(Role.ODOMETRY, f'/{name}/odom', needed=False),
+    )
+    sensor = Input(Role.IMAGE, f'/{name}/camera/image_raw', kind)
+    return Consumer(name, f'/{name}/inference_node', sensor, others)
+
+
+def camera(prefix: str) -> list[Stream]:
+    return [
+        Stream(f'{prefix}/image_raw', IMAGE, Role.IMAGE),
+        Stream(f'{prefix}/camera_info', 'info', Role.CAMERA_INFO),
+        Stream(f'{prefix}/depth/image_raw', IMAGE, Role.DEPTH),
+        Stream(f'{prefix}/depth/camera_info', 'info', Role.CAMERA_INFO),
+    ]
+
+
+def routed(streams, consumers, *topics: str) -> dict[str, str]:
+    found = plan(streams, consumers, parse_choices(topics, streams))
+    return {route.topic: route.stream.name for route in found.routes}
+
+
+def test_one_camera_goes_to_every_robot_whatever_its_name():
+    found = routed(camera('/front'), [robot('a'), robot('b')])
+    assert found == {
+        f'/{name}/camera/{topic}': f'/front/{topic}'
+        for name in 'ab'
+        for topic in ('image_raw', 'camera_info', 'depth/image_raw')
+    }
+
+
+def test_each_robot_gets_its_own_topics_of_a_recording_of_several():
+    streams = [*camera('/a/camera'), *camera('/b/camera')]
+    streams += [Stream(f'/{name}/odom', 'odometry', Role.ODOMETRY) for name in 'ab']
+    found = routed(streams, [robot('a'), robot('b')])
+    assert len(found) == 8 and all(topic == name for topic, name in found.items())
+    # The other topics follow the images.
+    found = routed(streams, [robot('a')], '/b/camera/image_raw:=camera/image_raw')
+    assert len(found) == 4 and all(name.startswith('/b/') for name in found.values())
+
+
+def test_of_two_cameras_the_user_chooses_one():
+    streams = [*camera('/front'), *camera('/rear')]
+    with pytest.raises(FeedError, match='choose one with --topic: /front/image_raw, /rear/image'):
+        routed(streams, [robot('a')])
+    found = routed(streams, [robot('a')], 'rear/image_raw')
+    assert len(found) == 3 and all(name.startswith('/rear/') for name in found.values())
+
+
+def test_of_raw_and_compressed_images_the_type_of_the_model_is_taken():
+    streams = [*camera('/c'), Stream('/c/image_raw/compressed', COMPRESSED_IMAGE, Role.IMAGE)]
+    for kind, name in ((IMAGE, '/c/image_raw'), (COMPRESSED_IMAGE, '/c/image_raw/compressed')):
+        assert routed(streams, [robot('a', kind)])['/a/camera/image_raw'] == name
+
+
+def test_the_calibration_of_another_camera_is_not_used():
+    image, _, _, depth_info = camera('/front')
+    assert plan([image, depth_info], [robot('a')]).warnings == (
+        'the source has no camera_info for /a/camera/camera_info',
+        'the source has no depth images for /a/camera/depth/image_raw',
+    )
+
+
+def test_a_source_without_data_for_any_model_is_an_error():
+    scan = Stream('/scan', 'scan', Role.SCAN)
+    with pytest.raises(FeedError, match=r'no images for /a/camera/image_raw; it has /scan \(scans'):
+        plan([scan], [robot('a')])
+    with pytest.raises(FeedError, match='/a/camera/image_raw takes images, not /scan'):
+        routed([scan], [robot('a')], '/scan:=camera/image_raw')
+
+
+def test_a_chosen_topic_is_played_or_reported():
+    streams = [*camera('/front'), Stream('/scan', 'scan', Role.SCAN)]
+    assert routed(streams, [robot('a')], '/scan:=lidar')['/a/lidar'] == '/scan'
+    (warning,) = plan(streams, [robot('a')], parse_choices(['/scan'], streams)).warnings
+    assert warning.startswith('/scan is not played')
+
+
+def test_recorded_data_is_not_mixed_with_that_of_a_running_driver():
+    streams = [*camera('/front'), Stream('/odom', 'odometry', Role.ODOMETRY)]
+    with pytest.raises(FeedError, match='/driver already publishes on /a/camera/image_raw'):
+        plan(streams, [robot('a')], publisher_of=lambda topic: '/driver')
+    found = plan(streams, [robot('a')], publisher_of=lambda t: '/base' if t == '/a/odom' else '')
+    assert '/a/odom' not in [route.topic for route in found.routes]
+    assert found.warnings == ('/base already publishes on /a/odom; stop it to play /odom',)

@@ -1,0 +1,231 @@
+"""The sources of `swarm feed`, the video that it writes, and its errors about files."""
+
+from __future__ import annotations
+
+from itertools import islice
+from pathlib import Path
+import sys
+import time
+
+from mcap_ros2.writer import Writer
+import numpy as np
+import PIL.Image
+import pytest
+from sensor_msgs.msg import CompressedImage, Image, LaserScan, PointCloud2
+from std_msgs.msg import String
+from swarm_testing.commands import swarm
+from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
+
+from swarm_consensus.feed.formats import open_source
+from swarm_consensus.feed.messages import converted, image_message
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Item, Role
+from swarm_consensus.feed.video import VideoWriter, Webcam
+from swarm_consensus.recording.journal import JournalWriter
+
+LOGGED_NS = 1_700_000_000 * SECOND
+
+
+def gray(level: int, height: int = 32, width: int = 48) -> np.ndarray:
+    return np.full((height, width, 3), level, np.uint8)
+
+
+def played(path: Path, fps: float = 5.0) -> list[Item]:
+    source = open_source(path, fps)
+    return list(source.items([stream.name for stream in source.streams]))
+
+
+def pixels(message: Image) -> np.ndarray:
+    return np.frombuffer(message.data, np.uint8).reshape(message.height, message.width, 3)
+
+
+def test_a_video_gives_every_frame_at_its_time(tmp_path):
+    path = write_video(tmp_path / 'a:b.mp4', [gray(20 * n) for n in range(10)], fps=10)
+    items = played(path)
+    assert [item.time_ns / SECOND for item in items] == pytest.approx(np.arange(10) / 10)
+    levels = [pixels(item.message).mean() for item in items]
+    assert levels == pytest.approx(range(0, 200, 20), abs=3)
+    assert open_source(path, 5.0).duration_ns == SECOND
+
+
+def test_the_video_of_a_phone_is_turned_upright(tmp_path):
+    frame = gray(0)
+    frame[:8] = 255
+    (item,) = played(write_video(tmp_path / 'phone.mp4', [frame], rotation=90))
+    upright = pixels(item.message)
+    # Turned counterclockwise, the top edge is on the left.
+    assert upright.shape == (48, 32, 3) and upright[:, :6].min() > 200 > upright[:, 10:].max()
+
+
+@pytest.mark.parametrize('name', ['cut.mkv', 'cut.mp4'])
+def test_a_truncated_video_is_an_error(tmp_path, name):
+    frames = list(np.random.default_rng(1).integers(0, 255, (20, 32, 48, 3), np.uint8))
+    options = {'movflags': 'faststart'} if name.endswith('mp4') else {}
+    path = write_video(tmp_path / name, frames, fps=2, **options)
+    path.write_bytes(path.read_bytes()[: path.stat().st_size // 2])
+    with pytest.raises(FeedError, match=f'{name} (is truncated|cannot be read as a video)'):
+        played(path)
+
+
+def test_images_come_in_natural_order_and_upright(tmp_path):
+    for number in (10, 2):
+        PIL.Image.fromarray(gray(number)).save(tmp_path / f'view{number}.png')
+    PIL.Image.fromarray(np.full((32, 48), 100 << 8, np.uint16)).save(tmp_path / 'view11.png')
+    exif = PIL.Image.Exif()
+    exif[0x0112] = 6  # Orientation: turned by 90 degrees.
+    PIL.Image.fromarray(gray(200)).save(tmp_path / 'view12.JPG', exif=exif)
+    (tmp_path / 'notes.txt').write_text('not an image')
+    items = played(tmp_path, fps=2.0)
+    assert [pixels(item.message).mean() for item in items] == [2, 10, 100, 200]
+    assert [item.time_ns / SECOND for item in items] == [0.0, 0.5, 1.0, 1.5]
+    assert pixels(items[-1].message).shape == (48, 32, 3)
+    (tmp_path / 'view3.png').write_text('not an image')
+    with pytest.raises(FeedError, match='view3.png cannot be read as an image'):
+        played(tmp_path)
+
+
+def test_a_webcam_skips_the_images_that_a_slow_consumer_missed():
+    """The test device of FFmpeg stands in for V4L2; the brightness counts its images."""
+    device = "color=size=16x16:rate=100,format=gray,geq=lum='min(N,255)',realtime"
+    items = Webcam(device, 'lavfi').items(['camera'])
+    levels = [int(pixels(next(items).message)[0, 0, 0])]
+    for item in islice(items, 100):
+        levels.append(int(pixels(item.message)[0, 0, 0]))
+        if levels[-1] - levels[-2] > 5:
+            break
+        time.sleep(0.2)
+    items.close()
+    assert levels[-1] - levels[-2] > 5
+
+
+def test_a_webcam_that_stops_is_an_error():
+    with pytest.raises(FeedError, match='delivers no more images'):
+        list(Webcam('color=size=16x16:duration=0.1', 'lavfi').items(['camera']))
+
+
+@pytest.mark.parametrize('suffix', ['.mp4', '.mkv', '.mov', '.webm'])
+def test_the_written_video_has_every_image_whatever_its_size(tmp_path, suffix):
+    writer = VideoWriter(tmp_path / f'out{suffix}')
+    for image, time_s in ((gray(50, 31, 47), 0), (gray(100, 64, 96), 0), (gray(150, 31, 47), 2)):
+        writer.write(image, time_s * SECOND)
+    writer.close()
+    times, frames = read_video(writer.path)
+    assert times == pytest.approx([0.0, 0.001, 2.0])
+    assert {frame.shape for frame in frames} == {(32, 48, 3)}
+    assert [frame.mean() for frame in frames] == pytest.approx([50, 100, 150], abs=4)
+
+
+def test_images_are_converted_to_the_type_of_the_model():
+    image = stamped(image_message(gray(90)), 7)
+    back = converted(converted(image, COMPRESSED_IMAGE), IMAGE)
+    assert back.header == image.header and (pixels(back) == 90).all()
+
+
+@pytest.mark.parametrize('mcap', [True, False], ids=['mcap', 'sqlite'])
+def test_a_recording_offers_its_sensor_topics(tmp_path, mcap):
+    messages = {
+        '/left': Image(encoding='bgr8'),
+        '/range': Image(encoding='16UC1'),
+        '/range/compressedDepth': CompressedImage(format='32FC1; compressedDepth png'),
+        '/points': PointCloud2(),
+        '/scan': LaserScan(),
+        '/chatter': String(),
+    }
+    bag = write_bag(tmp_path / 'bag', [(t, LOGGED_NS, m) for t, m in messages.items()], mcap)
+    for path in (bag, next(bag.glob('*.mcap' if mcap else '*.db3'))):
+        assert {stream.name: stream.role for stream in open_source(path, 5.0).streams} == {
+            '/left': Role.IMAGE,
+            '/range': Role.DEPTH,
+            '/range/compressedDepth': Role.DEPTH,
+            '/points': Role.CLOUD,
+            '/scan': Role.SCAN,
+        }
+        assert len(played(path)) == 5
+
+
+def test_an_mcap_file_of_another_library_is_read(tmp_path):
+    definition = (
+        'int32 sec\nuint32 nanosec\nstring frame_id\nstring format\nuint8[] data'  # as its bytes
+    )
+    with Writer(str(tmp_path / 'other.mcap')) as writer:
+        schema = writer.register_msgdef(COMPRESSED_IMAGE, definition)
+        writer.write_message('/camera', schema, {'sec': 3, 'format': 'jpeg', 'data': b'12'}, 9, 9)
+    (item,) = played(tmp_path / 'other.mcap')
+    assert (item.message.format, bytes(item.message.data)) == ('jpeg', b'12')
+
+
+def test_the_stamps_set_the_pace_also_across_a_jump_of_their_clock(tmp_path):
+    """A simulation ran at half speed, and was reset after the third image."""
+    stamps_s = [100.0, 100.5, 101.0, 1.0, 1.5]
+    messages = [
+        ('/image', LOGGED_NS + number * SECOND, stamped(Image(), round(stamp_s * SECOND)))
+        for number, stamp_s in enumerate(stamps_s)
+    ]
+    items = played(write_bag(tmp_path / 'bag', messages))
+    assert [item.time_ns / SECOND for item in items] == [0.0, 0.5, 1.0, 2.0, 2.5]
+    assert [(item.origin_ns + item.time_ns) / SECOND for item in items] == stamps_s
+
+
+def test_a_damaged_message_is_named(tmp_path):
+    messages = [('/scan', LOGGED_NS, LaserScan()), ('/scan', LOGGED_NS + 2 * SECOND, b'\0\1\0\0x')]
+    with pytest.raises(FeedError, match='the message on /scan at 2.0 s is no .*/LaserScan'):
+        played(write_bag(tmp_path / 'bag', messages))
+
+
+def error_of(*words: object) -> str:
+    code, out, error = swarm('feed', *map(str, words))
+    assert (code, out) == (1, '')
+    return error
+
+
+@pytest.fixture
+def video(tmp_path: Path) -> Path:
+    return write_video(tmp_path / 'in.mp4', [gray(0)])
+
+
+@pytest.fixture
+def bag(tmp_path: Path) -> Path:
+    return write_bag(tmp_path / 'bag', [('/scan', LOGGED_NS, LaserScan())])
+
+
+def test_what_cannot_be_played_gets_a_clear_error(tmp_path, bag):
+    assert 'no such file or directory' in error_of(tmp_path / 'none.mp4')
+    assert 'has neither images nor the metadata.yaml' in error_of(tmp_path)
+    for name, expected in {
+        'x.mp4': 'cannot be read as a video',
+        'x.mcap': 'is damaged or no ROS 2 recording',
+        'x.db3': 'is damaged or no ROS 2 recording',
+        'x.bag': 'is a ROS 1 bag; convert it first',
+    }.items():
+        (tmp_path / name).write_bytes(b'x' * 100)
+        assert f'{name} {expected}' in error_of(tmp_path / name)
+    assert 'no topic /image to play; it has /scan (scans)' in error_of(bag, '--topic', '/image')
+    chatter = write_bag(tmp_path / 'chatter', [('/chatter', LOGGED_NS, String())])
+    assert 'no sensor data that can be played; its topics are: /chatter' in error_of(chatter)
+    journal = JournalWriter(tmp_path / 'robot.mcap', '/robot_1/recording')
+    journal.write(1, [])
+    journal.close()
+    assert '`swarm replay`' in error_of(journal.path)
+    (file,) = bag.glob('*.mcap')
+    file.write_bytes(file.read_bytes()[:-50])
+    assert f'{bag} is damaged' in error_of(bag)
+
+
+def test_a_wrong_output_or_model_is_refused_before_anything_runs(tmp_path, video):
+    assert 'is the source' in error_of(video, '-o', video)
+    assert 'must end with .mp4' in error_of(video, '-o', tmp_path / 'out.txt')
+    assert 'there is no directory' in error_of(video, '-o', tmp_path / 'none' / 'out.mp4')
+    assert 'none.onnx: no such file' in error_of(video, '--model', tmp_path / 'none.onnx')
+
+
+def test_a_missing_extra_is_named(video, bag, monkeypatch):
+    for module, path in (('av', video), ('rosbags', bag)):
+        monkeypatch.setitem(sys.modules, module, None)
+        assert f'needs {module}, of the extra `feed`: pip install av rosbags' in error_of(path)
+
+
+def test_replay_points_to_feed(tmp_path, video, bag):
+    (tmp_path / 'images').mkdir()
+    PIL.Image.fromarray(gray(0)).save(tmp_path / 'images' / '1.png')
+    for path in (video, bag, *bag.glob('*.mcap'), tmp_path / 'images'):
+        code, _, error = swarm('replay', str(path))
+        assert code == 2 and f'use `swarm feed {path}`' in error
