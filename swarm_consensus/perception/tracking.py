@@ -308,16 +308,20 @@ class Tracking:
         """Return the frame for tracks: the one that they are in, unless there is a map now."""
         names = self._settings.frames
         best = names[0]
-        if self._settings.frame or is_named(self.frame, best):
+        if self._settings.frame:
             return self.frame
         above = self.transforms.above(sensor)
+        if is_named(self.frame, best):
+            # The robot may have moved to another map, such as that of the next floor.
+            maps = [frame for frame in above if is_named(frame, best)]
+            return self.frame if self.frame in maps or not maps else maps[0]
         for name in names:
             for frame in above:
                 if is_named(frame, name):
                     return frame if name == best or not self.frame else self.frame
         raise NoTransformError(
-            f'no frame {" or ".join(names)} above {sensor}, only {" -> ".join(reversed(above))}: '
-            'publish where the robot is, or set tracks_frame',
+            f'no frame {" or ".join(names)} above {sensor}, only {" -> ".join(reversed(above))} on '
+            f'{self.transforms.topics}: publish where the robot is, or set tracks_frame',
             {above[-1]},
         )
 
