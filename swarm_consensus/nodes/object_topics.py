@@ -76,8 +76,9 @@ DECIDED_S, DECIDED_TIMEOUT_NS = 1.0, 1_000_000_000
 REMEMBER_S = 1.0
 NOTHING_YET = object()
 NO_MAP = (
-    'the tracks of this robot are not shared: /tf has no `map` above `odom`. Start a localization, '
-    'or set `map_from_objects: true`; in `swarm sim` set `simulation: {map_frame: map}`'
+    'the tracks of this robot are not shared: {topic} has no `map` above `odom`. Start a '
+    'localization, or set `map_from_objects: true`; in `swarm sim` set '
+    '`simulation: {{map_frame: map}}`'
 )
 OLD_FORMAT = (
     'the tracks of this robot are not shared: coordinates beyond 2,147 km need format '
@@ -218,7 +219,8 @@ class ObjectTopics(TrackTopics):
         """Tell the others of what was just seen."""
         # What is in a frame of this robot alone says nothing to the others.
         if is_named(known.frame, 'odom'):
-            self._problems.add(PerceptionError('no_map', NO_MAP))
+            topic = self._node.resolve_topic_name(self._transform_feed.topic)
+            self._problems.add(PerceptionError('no_map', NO_MAP.format(topic=topic)))
             return
         self._known = known
         if not self._has_begun():

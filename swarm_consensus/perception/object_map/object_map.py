@@ -242,7 +242,7 @@ class ObjectMap:
     def told(self) -> Told:
         """Return what all robots say, each in its own frame."""
         frame = self._team.frame(self._settings.robot)
-        return Told(self._team.estimates(), self._placements(), frame)
+        return Told(self._team.estimates(), self._placements(), frame, self._team.first_pages())
 
     def _placements(self) -> dict[str, Placement | None]:
         placements = self._team.placements()
