@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
+from dataclasses import replace
 import functools
 from pathlib import Path
 from typing import Any
@@ -10,12 +11,12 @@ from typing import Any
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.node_names import INFERENCE_NODE
 from swarm_consensus.composition.node_spec import NodeSpec
+from swarm_consensus.inference.labels import abridged
+from swarm_consensus.inference.providers import CPU
 from swarm_consensus.protocols.values import value
 
 # Of nodes with the same model, so many are named.
 _NAMED_MAX = 3
-# Labels of a detector, likewise.
-_LABELS_MAX = 10
 
 
 @value
@@ -25,7 +26,7 @@ class Findings:
 
     :param wrong: models that cannot run.
     :param doubtful: models that look wrong.
-    :param told: what detectors are, and what models see in a picture.
+    :param told: how the models are understood, and what they see in a picture.
     """
 
     wrong: list[str]
@@ -43,7 +44,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
     if not nodes:
         return Findings([], [], [])
     try:
-        from swarm_consensus.inference.detection.detector import Thresholds
+        from swarm_consensus.inference.detection.detector import Detector, Thresholds
         from swarm_consensus.inference.dry_run import dry_run
         from swarm_consensus.inference.errors import (
             FrameError,
@@ -54,7 +55,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
         )
         from swarm_consensus.inference.loading import Network, load
         from swarm_consensus.inference.look import look
-        from swarm_consensus.inference.spec import Spec, Task, spec_from
+        from swarm_consensus.inference.spec import Spec, spec_from
     except ModuleNotFoundError as error:
         if error.name != 'onnxruntime':
             raise
@@ -64,21 +65,27 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
         try:
-            doubt = '' if spec.task is Task.DETECTION else dry_run(spec)
-            needed = spec.task is Task.DETECTION or picture is not None
-            return False, doubt, load(spec) if needed else None
+            network = load(replace(spec, warm_up_runs=1))
+            doubt = '' if isinstance(network, Detector) else dry_run(network)
         except ModelError as error:
             return True, with_model(error, spec.model), None
+        warnings = filter(None, (network.info.fallback, *network.info.warnings))
+        lines = [doubt, *(f'model {spec.model}: {warning}' for warning in warnings)]
+        return False, '\n    '.join(filter(None, lines)), network
 
     @functools.cache
     def told(spec: Spec, temperature: float, thresholds: Thresholds) -> str:
         """Return what a model is and sees, over several lines; '': there is nothing to tell."""
         _, _, network = tried(spec)
-        if network is None:
+        assert network is not None
+        plain = not isinstance(network, Detector) and not network.has_metadata
+        if plain and picture is None and spec.providers == (CPU,):
             return ''
         lines = [f'{Path(spec.model).name}: {network.description}']
-        if spec.task is Task.DETECTION:
-            lines.append(f'finds {_some(network.spec.labels)}')
+        if spec.providers != (CPU,):
+            lines.append(f'runs on {network.info.providers[0]}')
+        if isinstance(network, Detector):
+            lines.append(f'finds {abridged(network.published)}')
         if picture is not None:
             try:
                 seen = look(network, picture, temperature, thresholds)
@@ -103,11 +110,6 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
         if not fails and (lines := told(spec, values['temperature'], limits)):
             about.setdefault(lines, []).append(node.label)
     return Findings(*map(_listed, findings))
-
-
-def _some(labels: Sequence[str]) -> str:
-    more = len(labels) - _LABELS_MAX
-    return ', '.join(labels[:_LABELS_MAX]) + (f' and {more} more' if more > 0 else '')
 
 
 def _listed(found: dict[str, list[str]]) -> list[str]:

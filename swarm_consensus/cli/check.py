@@ -16,6 +16,7 @@ from swarm_consensus.composition.parameter_file import parameter_yaml
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.inference.labels import abridged
 from swarm_consensus.transport.key_files import KeysError, load_keys
 
 
@@ -109,7 +110,7 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
         labels = policy.get('labels')
         among = 'by proposals'
         if isinstance(labels, list) and labels:
-            among = f'among {", ".join(str(label) for label in labels)}'
+            among = f'among {abridged([str(label) for label in labels])}'
         lines.append(f'  decides {subject} {among}')
     return lines
 

@@ -192,11 +192,11 @@ def _inference(swarm: Swarm, robot: Robot, inference: Inference) -> dict[str, Va
     parameters: dict[str, Value] = {'robot': robot.name}
     if inference.parameters.get('task') == 'detection':
         return parameters | dict(inference.parameters)
-    return parameters | _labels(swarm, inference) | dict(inference.parameters)
+    return parameters | dict(inference.parameters) | _labels(swarm, inference)
 
 
 def _judge(swarm: Swarm, robot: Robot, judge: Inference) -> dict[str, Value]:
-    return {'robot': robot.name} | _labels(swarm, judge) | dict(judge.parameters)
+    return {'robot': robot.name} | dict(judge.parameters) | _labels(swarm, judge)
 
 
 def _labels(swarm: Swarm, node: Inference) -> dict[str, Value]:

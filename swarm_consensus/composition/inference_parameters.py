@@ -99,7 +99,7 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'labels_file',
         '',
-        'Path of a text file with one label per line, instead of `labels`.',
+        'Path of a text file with one label per line, or of a JSON file, instead of `labels`.',
         file=True,
     ),
     Parameter(
@@ -120,6 +120,19 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
         'Layout of the outputs of a detector, as docs/detectors.md lists them. `auto`: recognised '
         'from the model.',
         choices=('auto', 'yolov5', 'yolov8', 'yolox', 'end_to_end', 'rtdetr', 'detr', 'ssd'),
+    ),
+    Parameter(
+        'activation',
+        'auto',
+        'What turns the logits of the layout `detr` into scores. `auto`: as the model records, '
+        'otherwise guessed, with a warning.',
+        choices=('auto', 'sigmoid', 'softmax'),
+    ),
+    Parameter(
+        'classes',
+        [],
+        'A detector publishes only these labels. Empty: all except the background.',
+        element=str,
     ),
     Parameter(
         'score_min',
@@ -148,10 +161,10 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
     ),
     Parameter(
         'output_kind',
-        'logits',
-        'What these numbers are. `scores`: a number between 0 and 1 for each label by itself, as '
-        'from a Sigmoid.',
-        choices=('logits', 'probabilities', 'log_probabilities', 'scores'),
+        'auto',
+        'What the outputs of a classifier are. `scores`: a number between 0 and 1 for each label '
+        'by itself, as from a Sigmoid. `auto`: as the model records, otherwise `logits`.',
+        choices=('auto', 'logits', 'probabilities', 'log_probabilities', 'scores'),
     ),
     Parameter(
         'temperature',
@@ -220,17 +233,19 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
     ),
     Parameter(
         'resize',
-        'bilinear',
-        'How a picture or scan is scaled to the size of the model, without antialiasing.',
-        choices=('nearest', 'bilinear'),
+        'auto',
+        'How an image or scan is scaled to the size of the model. `bilinear` is the filter of '
+        'OpenCV, and those with antialiasing are the filters of Pillow, for images only. `auto`: '
+        'as the model records, otherwise `bilinear`.',
+        choices=('auto', 'nearest', 'bilinear', 'bilinear_antialias', 'bicubic_antialias'),
     ),
     Parameter(
         'fit',
         'auto',
         'If picture and model have different proportions: `stretch` the picture, `crop` it to its '
         'largest centred part, or put all of it on gray, in the middle (`letterbox`) or in the '
-        'upper left corner (`letterbox_corner`). `auto`: `stretch`, and for a detector as its kind '
-        'is trained.',
+        'upper left corner (`letterbox_corner`). `auto`: as the model records, otherwise '
+        '`stretch`, and for a detector as its kind is trained.',
         choices=('auto', 'stretch', 'crop', 'letterbox', 'letterbox_corner'),
     ),
     Parameter(
@@ -253,13 +268,15 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'mean',
         [],
-        'Subtracted after scaling: one number for all channels, or one for each. Empty: 0.',
+        'Subtracted after scaling: one number for all channels, or one for each. Empty: 0, or as '
+        'the model records if `scale` and `std` are not set either.',
         element=float,
     ),
     Parameter(
         'std',
         [],
-        'Divisor after `mean`: one number for all channels, or one for each. Empty: 1.',
+        'Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or as the '
+        'model records if `scale` and `mean` are not set either.',
         element=float,
         minimum=1e-9,
     ),
@@ -297,6 +314,13 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
         'providers',
         ['CPUExecutionProvider'],
         'Execution providers of onnxruntime, in order of preference.',
+    ),
+    Parameter(
+        'provider_options',
+        [],
+        'Options of the execution providers, each as `<provider>.<option>=<value>`, such as '
+        '`tensorrt.trt_fp16_enable=true` or `openvino.device_type=GPU`.',
+        element=str,
     ),
     Parameter(
         'threads_intra',

@@ -1,17 +1,22 @@
-"""Labels that stand in a file of their own, one a line, as models are shipped with them."""
+"""Labels that swarm.yaml does not list itself: from a `labels_file`, or from the model."""
 
 from __future__ import annotations
 
+import contextlib
 from dataclasses import replace
 from pathlib import Path
 
+from swarm_consensus.composition.draft import Setting, SubjectDraft, SwarmDraft, text
 from swarm_consensus.composition.problems import Problem
+from swarm_consensus.composition.schema import CONSENSUS
+from swarm_consensus.composition.subject_parameters import serving
 from swarm_consensus.composition.swarm_paths import missing, resolve
 from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tree
-from swarm_consensus.protocols.typed_text import decoded, plain
+from swarm_consensus.decision.policy import labels_max
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import distinct, read_label_file
 
 KEY = 'labels_file'
-FILE_BYTES_MAX = 1_000_000
 # Where swarm.yaml has labels.
 _SECTIONS = ('subjects', 'inference', 'robots')
 
@@ -25,18 +30,7 @@ def read_labels(path: Path) -> list[str]:
     problem = missing(path)
     if problem:
         raise ValueError(problem)
-    if path.stat().st_size > FILE_BYTES_MAX:
-        raise ValueError(f'{path} has more than {FILE_BYTES_MAX} bytes, which is no list of labels')
-    try:
-        lines = plain(decoded(path.read_bytes())).rstrip().splitlines()
-    except UnicodeDecodeError:
-        raise ValueError(f'{path} is no text in UTF-8; it must have one label a line') from None
-    labels = [line.strip() for line in lines]
-    if not labels:
-        raise ValueError(f'{path} is empty; it must have one label a line')
-    if '' in labels:
-        raise ValueError(f'line {labels.index("") + 1} of {path} is empty; each is a label')
-    return labels
+    return read_label_file(path)
 
 
 class LabelFiles:
@@ -61,6 +55,40 @@ class LabelFiles:
             for field in tree
         )
         return replace(tree, fields=tuple(fields))
+
+    def with_model_labels(self, draft: SwarmDraft) -> SwarmDraft:
+        """Return the draft in which subjects without labels have those of their classifiers."""
+        subjects = tuple(self._from_models(draft, subject) for subject in draft.subjects)
+        return replace(draft, subjects=subjects, unread=draft.unread | self.unread)
+
+    def _from_models(self, draft: SwarmDraft, subject: SubjectDraft) -> SubjectDraft:
+        path, line = f'{subject.name.path}.labels', subject.name.line
+        if 'labels' in subject.settings or path in draft.unread:
+            return subject
+        try:
+            labels = _recorded_labels(self._classifiers(draft, subject), draft)
+        except ModelError as error:
+            self.problems.append(Problem(line, f'{path}: missing, and {error}'))
+            self.unread.add(path)
+            return subject
+        if not labels:
+            return subject
+        setting = Setting(distinct(labels), line, path)
+        return replace(subject, settings={**subject.settings, 'labels': setting})
+
+    def _classifiers(self, draft: SwarmDraft, subject: SubjectDraft) -> list[Path]:
+        """Return the model files of a subject that are on this computer."""
+        names = {text(each.name) for each in draft.subjects}
+        files = []
+        for node in (node for robot in draft.robots for node in robot.inference):
+            about, model = node.settings.get('subject'), node.settings.get('model')
+            if node.detects or about is None or model is None:
+                continue
+            if serving(names, text(about)) == text(subject.name):
+                # The check of all files reports a path that cannot be resolved.
+                with contextlib.suppress(ValueError):
+                    files.append(resolve(text(model), self._folder))
+        return [file for file in dict.fromkeys(files) if not missing(file)]
 
     def _walk(self, tree: Tree, path: str) -> Tree:
         if isinstance(tree, Items):
@@ -88,5 +116,35 @@ class LabelFiles:
             self.problems.append(Problem(field.line, f'{path}.{KEY} is "{name}", but {error}'))
             self.unread.add(f'{path}.labels')
             return []
+        if path.startswith('subjects.'):
+            labels = distinct(labels)
         items = tuple(Text(label, True, False, field.line) for label in labels)
         return [Field('labels', Items(items, field.line), field.line)]
+
+
+def _recorded_labels(models: list[Path], draft: SwarmDraft) -> tuple[str, ...]:
+    """
+    Return the labels that the classifiers of one subject record; () if none does.
+
+    :raises ModelError: they are invalid, differ between the models, or are too many.
+    """
+    if not models:
+        return ()
+    # Most swarm files never need the readers of model files.
+    from swarm_consensus.inference.exported import classifier_labels
+
+    found = {labels: model for model in models if (labels := classifier_labels(model))}
+    if len(found) > 1:
+        files = ' and '.join(map(str, found.values()))
+        raise ModelError(f'{files} have different labels; the models of a subject need the same')
+    labels = next(iter(found), ())
+    given = draft.common.consensus.get('frame_bytes_max')
+    default = next(p.default for p in CONSENSUS.parameters if p.name == 'frame_bytes_max')
+    frame_bytes_max = default if given is None else given.value
+    assert isinstance(frame_bytes_max, int)
+    if len(labels) > labels_max(frame_bytes_max):
+        raise ModelError(
+            f'the model has {len(labels)} labels; evidence on at most '
+            f'{labels_max(frame_bytes_max)} fits into consensus.frame_bytes_max ({frame_bytes_max})'
+        )
+    return labels

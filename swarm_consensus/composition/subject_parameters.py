@@ -11,8 +11,8 @@ SUBJECT_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'labels',
         [],
-        'The possible answers, in the order of the outputs of the models. Empty: the subject is '
-        'decided only by proposals.',
+        'The possible answers, in the order of the outputs of the models. Empty: the labels that '
+        'its classifiers record, or without classifiers it is decided only by proposals.',
         element=str,
     ),
     Parameter(
@@ -120,7 +120,7 @@ SUBJECT_PARAMETERS: tuple[Parameter, ...] = (
 LABELS_FILE = Parameter(
     'labels_file',
     '',
-    'Path of a text file with one label per line, instead of `labels`.',
+    'Path of a text file with one label per line, or of a JSON file, instead of `labels`.',
     file=True,
 )
 

@@ -29,8 +29,10 @@ from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
 from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
+from swarm_consensus.inference.labels import distinct
 
-LABEL_LENGTH_MAX = 128
+# As in the nodes. ImageNet's labels with their synonyms have up to 185 characters.
+LABEL_LENGTH_MAX = 256
 # Labels of a model that are unknown to its subject; for each the nearest one is looked for.
 STRANGERS_SHOWN_MAX = 10
 
@@ -267,7 +269,8 @@ def _labels_will_do(draft: SwarmDraft) -> Iterator[Problem]:
         seen: set[str] = set()
         for number, label in enumerate(labels):
             if label in seen:
-                yield Problem(line, f'{path}[{number}]: label "{label}" stands there already')
+                message = f'duplicate label "{label}"; rename it, or use `labels_file`'
+                yield Problem(line, f'{path}[{number}]: {message}')
             elif not label.strip():
                 yield Problem(line, f'{path}[{number}]: an empty label')
             elif len(label) > LABEL_LENGTH_MAX:
@@ -337,7 +340,7 @@ def _beliefs_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
             hint = did_you_mean(label, labels) or f'; there are {listed(labels)}'
             message = f'{subject.name.path} has no label "{label}"{hint}'
             yield Problem(own.line, f'{own.path}: {message}')
-        if not strangers and texts(own) not in ((), labels):
+        if not strangers and tuple(distinct(texts(own))) not in ((), labels):
             # Robots mix evidence only over the same labels in the same order.
             message = f'must be {subject.name.path}.labels in their order; leave it out'
             yield Problem(own.line, f'{own.path} {message}')

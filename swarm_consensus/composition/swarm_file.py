@@ -70,7 +70,7 @@ def parse_swarm(
     reader, label_files = SwarmReader(), LabelFiles(file.parent)
     tree = label_files.filled_in(tree)
     reader.unread |= label_files.unread
-    draft = reader.draft(tree)
+    draft = label_files.with_model_labels(reader.draft(tree))
     problems += label_files.problems + reader.problems
     problems += check_draft(draft)
     problems += check_files(draft, file.parent, robots)

@@ -7,7 +7,6 @@ how good the model is, but it shows what kind of numbers it answers with.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -16,20 +15,20 @@ from numpy.typing import NDArray
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits
 from swarm_consensus.inference.model import Model
-from swarm_consensus.inference.spec import OutputKind, Spec
+from swarm_consensus.inference.spec import OutputKind
 
 # One answer may sum to 1 by chance.
 RUNS = 3
 
 
-def dry_run(spec: Spec) -> str:
+def dry_run(model: Model) -> str:
     """
-    Load a model and run it on made-up input.
+    Run a classifier on made-up input.
 
     :returns: what looks wrong though the node would run; '' where nothing does.
     :raises ModelError: it cannot serve; says what to change.
     """
-    model = Model(replace(spec, warm_up_runs=1))
+    spec = model.spec
     source = model.preprocessor.buffer
     random = np.random.default_rng(1)
     answers = []

@@ -8,9 +8,11 @@ once and nothing is moved that is not needed.
 from __future__ import annotations
 
 import numpy as np
+from PIL import Image
 
 from swarm_consensus.inference.pixels import Geometry
 from swarm_consensus.inference.samplers import (
+    Antialiased,
     Floats,
     FourTaps,
     Indices,
@@ -18,11 +20,15 @@ from swarm_consensus.inference.samplers import (
     Sampler,
     Window,
 )
-from swarm_consensus.inference.spec import Color, Fit, Layout, Resize, Spec
+from swarm_consensus.inference.spec import Color, Fit, Layout, Resize, Spec, Task
 from swarm_consensus.protocols.values import value
 
 # Weights of red, green and blue in the brightness of a pixel (ITU-R BT.601, 2.5.1).
 LUMA = {Color.RGB: (0.299, 0.587, 0.114), Color.BGR: (0.114, 0.587, 0.299)}
+ANTIALIASED = {
+    Resize.BILINEAR_ANTIALIAS: Image.Resampling.BILINEAR,
+    Resize.BICUBIC_ANTIALIAS: Image.Resampling.BICUBIC,
+}
 
 
 @value
@@ -90,6 +96,14 @@ def _choose(
     if spec.resize is Resize.NEAREST or (rows, columns) == (height, width):
         y, x = _nearest(height, rows) + top, _nearest(width, columns) + left
         return Nearest(_table(geometry, channels, y, x, shape), dtype)
+    if spec.resize in ANTIALIASED:
+        box = (0.0, 0.0, float(columns), float(rows))
+        if _crops_centre(spec):
+            top, left, rows, columns = 0, 0, geometry.height, geometry.width
+            box = _centre_box(spec, rows, columns, height, width)
+        first, strides = top * geometry.row + left * geometry.pixel, (geometry.row, geometry.pixel)
+        views = [Window((rows, columns), first + offset, strides) for offset in channels]
+        return Antialiased(views, box, (width, height), ANTIALIASED[spec.resize], len(shape) == 2)
     y, weight_y = _bilinear(height, rows)
     x, weight_x = _bilinear(width, columns)
     if len(shape) == 2:
@@ -111,13 +125,43 @@ def crop_window(
         left, right = _span(columns, spec.crop[0], spec.crop[2])
         top, bottom = _span(rows, spec.crop[1], spec.crop[3])
     rows, columns = bottom - top, right - left
+    kept_rows, kept_columns = float(rows), float(columns)
     if spec.fit is Fit.CROP:
-        fitting_rows = max(1, min(rows, round(columns * height / width)))
-        fitting_columns = max(1, min(columns, round(rows * width / height)))
-        top += (rows - fitting_rows) // 2
-        left += (columns - fitting_columns) // 2
-        rows, columns = fitting_rows, fitting_columns
-    return top, left, rows, columns
+        kept_rows = min(rows, columns * height / width)
+        kept_columns = min(columns, rows * width / height)
+    fitting_rows = max(1, round(kept_rows * spec.crop_fraction))
+    fitting_columns = max(1, round(kept_columns * spec.crop_fraction))
+    top += (rows - fitting_rows) // 2
+    left += (columns - fitting_columns) // 2
+    return top, left, fitting_rows, fitting_columns
+
+
+def _crops_centre(spec: Spec) -> bool:
+    """Whether the image is a classifier's, cropped only as its library does."""
+    whole = spec.task is Task.CLASSIFICATION and not spec.crop
+    return whole and spec.fit in (Fit.CROP, Fit.STRETCH)
+
+
+def _centre_box(
+    spec: Spec, rows: int, columns: int, height: int, width: int
+) -> tuple[float, float, float, float]:
+    """
+    Return left, top, right and bottom of the part that torchvision's Resize and CenterCrop keep.
+
+    They resize the whole image and then crop whole pixels, which are fractions of the original's.
+    """
+    down, across = height / rows / spec.crop_fraction, width / columns / spec.crop_fraction
+    if spec.fit is Fit.CROP:
+        down = across = max(down, across)
+    # The addend keeps 234.99999 from becoming 234.
+    resized_rows, resized_columns = int(rows * down + 1e-6), int(columns * across + 1e-6)
+    top, left = round((resized_rows - height) / 2), round((resized_columns - width) / 2)
+    return (
+        left * columns / resized_columns,
+        top * rows / resized_rows,
+        (left + width) * columns / resized_columns,
+        (top + height) * rows / resized_rows,
+    )
 
 
 def place(spec: Spec, rows: int, columns: int, height: int, width: int) -> Placement:

@@ -8,6 +8,7 @@ the file and its input (session.py), its output, and at last a few real runs.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 import math
 from pathlib import Path
 import time
@@ -17,13 +18,21 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.exported import (
+    describe_sources,
+    find_metadata,
+    with_preprocessing,
+    with_size,
+)
+from swarm_consensus.inference.labels import abridged, distinct
+from swarm_consensus.inference.metadata import Metadata
 from swarm_consensus.inference.preprocess import (
     ImagePreprocessor,
     ScanPreprocessor,
     TensorPreprocessor,
 )
-from swarm_consensus.inference.session import OpenedModel
-from swarm_consensus.inference.shapes import check_output, input_shape, show
+from swarm_consensus.inference.session import ModelInfo, OpenedModel
+from swarm_consensus.inference.shapes import check_output, input_shape, picture_size, show
 from swarm_consensus.inference.spec import InputKind, Spec
 
 Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
@@ -39,24 +48,45 @@ class Model:
     :param content: of an ONNX file that takes the place of the one declared, made from it with
         other parameters; None: that one itself.
     :raises ModelError: with what is wrong and which parameter to change.
+    :ivar spec: completed from the metadata of the model and the files beside it.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
-        opened = OpenedModel(spec, content)
-        self.spec = spec
+        opened = self._opened = OpenedModel(spec, content)
         self._session, source = opened.session, opened.source
+        metadata, warnings = _checked_metadata(spec, opened)
+        spec = with_size(spec, source.shape, metadata)
+        spec = with_preprocessing(spec, metadata, opened.input_dtype == np.uint8)
+        if metadata.output_kind is not None and 'output_kind' in spec.auto:
+            spec = replace(spec, output_kind=metadata.output_kind)
+        self.spec, self._metadata = spec, metadata
         shape = input_shape(spec, source.name, source.shape)
         output = _choose_output(spec, opened.path, self._session.get_outputs())
         check_output(spec, output.name, output.shape)
-        self.preprocessor = _make_preprocessor(spec, shape, opened.input_dtype)
+        self.preprocessor = _make_preprocessor(spec, shape, opened.input_dtype, metadata)
         self._output_names = [output.name]
         self._feed = {source.name: self.preprocessor.buffer}
-        self.info = opened.info(shape, output.name, self._warm_up())
+        self._info = opened.info(shape, output.name, self._warm_up(), warnings)
+
+    @property
+    def info(self) -> ModelInfo:
+        """Return what loading found out, with the providers that run the model now."""
+        return self._opened.refreshed(self._info)
+
+    @property
+    def has_metadata(self) -> bool:
+        """Whether the model or files beside it say anything about it."""
+        return bool(self._metadata.sources or self._metadata.labels)
 
     @property
     def description(self) -> str:
         """Say in a few words how the model is understood."""
-        return f'{len(self.spec.labels)} labels'
+        spec = self.spec
+        parts = [f'{len(spec.labels)} labels']
+        if self.has_metadata:
+            height, width = picture_size(spec, self._info.input_shape)
+            parts.append(f'{width}x{height} {spec.color.value} by {spec.fit.value}')
+        return ', '.join([*parts, *describe_sources(self._metadata)])
 
     def run(self) -> NDArray[Any]:
         """
@@ -91,6 +121,27 @@ class Model:
         return quickest
 
 
+def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[str, ...]]:
+    """Return what is recorded about an image classifier, and where it contradicts the labels."""
+    if not spec.input.is_picture:
+        return Metadata(), ()
+    metadata = find_metadata(opened.path, opened.properties, spec.task, False)
+    if metadata.class_count not in (0, len(spec.labels)):
+        warning = (
+            f'ignoring {" and ".join(metadata.sources)} beside it, written for '
+            f'{metadata.class_count} classes and not {len(spec.labels)}: correct config.json, or '
+            'set the preprocessing with scale, mean and std'
+        )
+        return Metadata(), () if spec.normalises else (warning,)
+    recorded = tuple(distinct(metadata.labels))
+    if recorded != spec.labels and set(recorded) == set(spec.labels):
+        return metadata, (
+            f'labels has another order than the model records ({abridged(recorded)}), so results '
+            'get the wrong labels: use that order',
+        )
+    return metadata, ()
+
+
 def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
     listed = ', '.join(f'{one.name} {show(one.shape)} {one.type}' for one in outputs)
     if spec.output:
@@ -115,9 +166,12 @@ def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
     return chosen[0]
 
 
-def _make_preprocessor(spec: Spec, shape: Sequence[int], dtype: np.dtype[Any]) -> Preprocessor:
+def _make_preprocessor(
+    spec: Spec, shape: Sequence[int], dtype: np.dtype[Any], metadata: Metadata
+) -> Preprocessor:
     if spec.input.is_picture:
-        return ImagePreprocessor(spec, shape, dtype)
+        brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
+        return ImagePreprocessor(spec, shape, dtype, brightest)
     if spec.input is InputKind.LASER_SCAN:
         return ScanPreprocessor(spec, shape, dtype)
     return TensorPreprocessor(spec, shape, dtype)

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 from swarm_consensus.inference.errors import FrameError, ModelError
 from swarm_consensus.inference.gather import Gather, Placement, place, plan_gather
 from swarm_consensus.inference.pixels import Geometry, Pixels
-from swarm_consensus.inference.shapes import picture_size
+from swarm_consensus.inference.shapes import Sides, picture_size
 from swarm_consensus.inference.spec import Resize, ScanFill, Spec
 
 Floats = NDArray[np.float32]
@@ -40,6 +40,7 @@ class ImagePreprocessor:
     :param dtype: type of the model's input: float32, float16, float64 or uint8.
     :param brightest: what the brightest pixel becomes where no scale is declared.
     :param buffer: of that shape and type, to write into; None: one of its own.
+    :param sides: the size of `buffer` follows each image by this rule; only for layout NCHW.
     :raises ModelError: the shape is not the declared layout, or uint8 is to be normalised.
     """
 
@@ -50,8 +51,10 @@ class ImagePreprocessor:
         dtype: np.dtype[Any],
         brightest: float = 1.0,
         buffer: NDArray[Any] | None = None,
+        sides: Sides | None = None,
     ) -> None:
         self.spec = spec
+        self._sides = sides
         self.buffer: NDArray[Any] = np.zeros(shape, dtype) if buffer is None else buffer
         self._brightest = 255.0 if dtype == np.uint8 else brightest
         self._height, self._width = picture_size(spec, shape)
@@ -69,6 +72,8 @@ class ImagePreprocessor:
 
         :raises FrameError: the picture cannot become what the model takes.
         """
+        if self._sides is not None:
+            self._set_size(*self._sides.size_for(pixels.geometry.height, pixels.geometry.width))
         plan = self._plans.get(pixels.geometry)
         if plan is None:
             if len(self._plans) >= PLANS_MAX:
@@ -88,6 +93,13 @@ class ImagePreprocessor:
         """Where the last picture went."""
         assert self._last is not None, 'no picture was written'
         return self._last.placement
+
+    def _set_size(self, height: int, width: int) -> None:
+        if (height, width) != (self._height, self._width):
+            self._height, self._width = height, width
+            self.buffer = np.zeros((*self.buffer.shape[:-2], height, width), self.buffer.dtype)
+            # Plans write into the old buffer.
+            self._plans.clear()
 
     def _make_plan(self, geometry: Geometry) -> _Plan:
         placement = place(self.spec, geometry.height, geometry.width, self._height, self._width)

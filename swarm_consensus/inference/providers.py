@@ -1,12 +1,28 @@
-"""Which of the wanted execution providers this machine has, and what is said of the others."""
+"""Execution providers: which of the wanted ones exist here, their options, and fallbacks."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 import difflib
+from pathlib import Path
+import re
 
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.protocols.values import value
+
+CPU, TENSORRT = 'CPUExecutionProvider', 'TensorrtExecutionProvider'
+OPENVINO = 'OpenVINOExecutionProvider'
+# The builds of onnxruntime on PyPI that have an accelerator.
+PACKAGES = {
+    'CUDAExecutionProvider': 'onnxruntime-gpu',
+    TENSORRT: 'onnxruntime-gpu',
+    OPENVINO: 'onnxruntime-openvino',
+}
+_OPTION = re.compile(r'(\w+)\.([\w.]+)\s*=\s*(\S.*)')
+_CACHE, _CACHE_PATH = 'trt_engine_cache_enable', 'trt_engine_cache_path'
+_OPENVINO_DEVICE = re.compile(r'(CPU|GPU|NPU|AUTO|HETERO|MULTI)([.:_].+)?')
+# onnxruntime begins an error with the C++ file and function that raised it.
+_ERROR_ORIGIN = re.compile(r'^/\S+:\d+ .*?\) (?=[A-Z\[])')
 
 
 @value
@@ -44,6 +60,7 @@ def choose_providers(
         raise ModelError(
             f'providers wants {", ".join(wanted)}, but this onnxruntime has only '
             f"{', '.join(available)}: add 'CPUExecutionProvider' at the end to fall back to it"
+            f'{_install_hint(missing)}'
         )
     return ProviderChoice(use, missing)
 
@@ -52,18 +69,84 @@ def _short(name: str) -> str:
     return name.lower().removesuffix('provider').removesuffix('execution')
 
 
-def describe_fallback(choice: ProviderChoice, running: Sequence[str]) -> str:
+def _install_hint(missing: Sequence[str]) -> str:
+    packages = dict.fromkeys(PACKAGES[name] for name in missing if name in PACKAGES)
+    return f' (install {" or ".join(packages)} in place of onnxruntime)' if packages else ''
+
+
+def parse_options(entries: Sequence[str], wanted: Sequence[str]) -> dict[str, dict[str, str]]:
     """
-    Say what was wanted and is not used, in one sentence; '' where the first wish came true.
+    Return the options of each wanted provider. onnxruntime checks their names and values.
+
+    :param entries: the parameter `provider_options`.
+    :raises ModelError: an entry is invalid, or for a provider that is not wanted.
+    """
+    options: dict[str, dict[str, str]] = {name: {} for name in wanted}
+    by_short = {_short(name): name for name in wanted}
+    for entry in entries:
+        found = _OPTION.fullmatch(entry.strip())
+        if found is None:
+            raise ModelError(
+                f'provider_options has {entry!r}: write <provider>.<option>=<value>, as in '
+                'tensorrt.trt_fp16_enable=true'
+            )
+        provider, option, setting = found.groups()
+        if _short(provider) not in by_short:
+            raise ModelError(
+                f'provider_options has {entry!r}, but providers has only {", ".join(by_short)}: '
+                'add that provider, or correct the name'
+            )
+        if setting.lower() in ('true', 'false'):
+            setting = setting.lower()
+        options[by_short[_short(provider)]][option] = setting
+    tensorrt = options.get(TENSORRT, {})
+    if tensorrt.get(_CACHE) in ('true', '1') and _CACHE_PATH not in tensorrt:
+        raise ModelError(f'provider_options has {_CACHE}: also set tensorrt.{_CACHE_PATH}')
+    device = options.get(OPENVINO, {}).get('device_type', 'CPU')
+    if not _OPENVINO_DEVICE.fullmatch(device):
+        # OpenVINO would use its default device without a warning.
+        raise ModelError(
+            f'openvino.device_type is {device!r}: choose CPU, GPU, NPU, or one such as GPU.1 or '
+            'AUTO:GPU,CPU'
+        )
+    return options
+
+
+def with_engine_cache(options: Mapping[str, str], sha256: str) -> dict[str, str]:
+    """
+    Return TensorRT's options with a cache directory for this model only, and create it.
+
+    TensorRT finds an engine by the graph, so it would run the old weights of a retrained model.
+
+    :raises ModelError: the directory cannot be created.
+    """
+    if _CACHE_PATH not in options:
+        return dict(options)
+    try:
+        directory = Path(options[_CACHE_PATH]).expanduser().absolute() / sha256[:16]
+        directory.mkdir(parents=True, exist_ok=True)
+    except (OSError, RuntimeError) as error:
+        raise ModelError(f'tensorrt.{_CACHE_PATH} cannot be created: {error}') from error
+    return {_CACHE: 'true', **options, _CACHE_PATH: str(directory)}
+
+
+def describe_fallback(
+    choice: ProviderChoice, running: Sequence[str], errors: Mapping[str, str] | None = None
+) -> str:
+    """
+    Say in one sentence which wanted providers are not used; '' if all are.
 
     :param running: what the session reports that it runs on, in order.
+    :param errors: why providers failed, where that is known.
     """
-    refused = [name for name in choice.use if name not in running]
     reasons = []
     if choice.missing:
-        reasons.append(f'{", ".join(choice.missing)} not in this build of onnxruntime')
-    if refused:
-        reasons.append(f'{", ".join(refused)} did not start')
+        missing = ', '.join(choice.missing)
+        reasons.append(f'{missing} not in this build of onnxruntime{_install_hint(choice.missing)}')
+    for name in choice.use:
+        if name not in running:
+            error = _ERROR_ORIGIN.sub('', (errors or {}).get(name, ''))
+            reasons.append(f'{name} did not start' + (f': {error}' if error else ''))
     if not reasons:
         return ''
     return f'running on {running[0]}: ' + '; '.join(reasons)

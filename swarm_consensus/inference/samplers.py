@@ -1,7 +1,7 @@
 """
 Ways to read the pixels that a model wants out of a picture in memory, each good at one case.
 
-All give the same numbers: planes of shape (channels, height, width), or (height, width * channels)
+All give planes of shape (channels, height, width), or (height, width * channels)
 where the model wants the channels last; long inner axes are what numpy is quick on. What they give
 is theirs, valid until the next picture.
 """
@@ -13,6 +13,7 @@ from typing import Any, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
+from PIL import Image
 
 from swarm_consensus.protocols.values import value
 
@@ -105,3 +106,40 @@ class FourTaps:
             if number:
                 np.add(self._total, share, out=self._total)
         return self._total
+
+
+class Antialiased:
+    """
+    Resizes with a filter of Pillow, as transformers, timm and torchvision do.
+
+    :param channels: a view of each channel, in the model's order.
+    :param box: left, top, right and bottom of the part to resize, in px with fractions.
+    :param size: width and height of the result.
+    :param channels_last: whether the planes have the shape (height, width * channels).
+    """
+
+    def __init__(
+        self,
+        channels: Sequence[Window],
+        box: tuple[float, float, float, float],
+        size: tuple[int, int],
+        resample: Image.Resampling,
+        channels_last: bool,
+    ) -> None:
+        self._channels = channels
+        self._box = box
+        self._size = size
+        self._resample = resample
+        self._channels_last = channels_last
+
+    def planes(self, items: NDArray[Any]) -> NDArray[Any]:
+        """See Sampler."""
+        # Pillow filters only bytes and single precision.
+        dtype = np.uint8 if items.dtype == np.uint8 else np.float32
+        planes = []
+        for channel in self._channels:
+            image = Image.fromarray(np.ascontiguousarray(channel.planes(items), dtype))
+            planes.append(np.asarray(image.resize(self._size, self._resample, self._box)))
+        if self._channels_last:
+            return np.stack(planes, axis=2).reshape(self._size[1], -1)
+        return np.stack(planes)

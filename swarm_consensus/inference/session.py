@@ -7,19 +7,33 @@ it parses, its input.
 
 from __future__ import annotations
 
+from dataclasses import replace
 import hashlib
 from pathlib import Path
 import stat
 from typing import Any
 
 import numpy as np
-import onnxruntime
 
 from swarm_consensus.inference.errors import ModelError, describe_error
-from swarm_consensus.inference.providers import choose_providers, describe_fallback
+from swarm_consensus.inference.providers import (
+    CPU,
+    TENSORRT,
+    choose_providers,
+    describe_fallback,
+    parse_options,
+    with_engine_cache,
+)
 from swarm_consensus.inference.shapes import Axis, show
 from swarm_consensus.inference.spec import Spec, Task
 from swarm_consensus.protocols.values import value
+
+try:
+    import onnxruntime
+except ModuleNotFoundError as error:
+    # requirements-ros.txt leaves it out, so that it cannot replace a build with an accelerator.
+    error.add_note('Install it with `pip install onnxruntime`, or a build for your accelerator.')
+    raise
 
 INPUT_TYPES: dict[str, type] = {
     'tensor(float)': np.float32,
@@ -50,6 +64,7 @@ class ModelInfo:
     :param providers: what the session runs on, in order.
     :param fallback: which wish could not be met, in words; '' where all were.
     :param run_time: of the quickest warm-up run, s; nan without warm-up.
+    :param warnings: what was guessed about the model or looks wrong, and how to settle it.
     """
 
     path: Path
@@ -61,6 +76,7 @@ class ModelInfo:
     providers: tuple[str, ...]
     fallback: str
     run_time: float
+    warnings: tuple[str, ...] = ()
 
 
 class OpenedModel:
@@ -71,6 +87,7 @@ class OpenedModel:
     :param content: of an ONNX file that takes the place of the one declared; None: that one itself.
     :raises ModelError: with what is wrong and which parameter to change.
     :ivar source: the input, as onnxruntime describes it.
+    :ivar properties: the metadata of the file.
     :ivar others: which of `SIZE_INPUT` and `MASK_INPUT` a detector has beside it, with their axes.
     """
 
@@ -86,7 +103,13 @@ class OpenedModel:
                 )
         else:
             self.sha256 = hashlib.sha256(content).hexdigest()
-        self.session, self.fallback = _open_session(spec, self.path, content)
+        self._choice = choose_providers(
+            spec.providers, onnxruntime.get_all_providers(), onnxruntime.get_available_providers()
+        )
+        self._errors: dict[str, str] = {}
+        self.session = self._open(spec, content)
+        self._started = self.session.get_providers()
+        self.properties: dict[str, str] = self.session.get_modelmeta().custom_metadata_map
         inputs = self.session.get_inputs()
         self.others: dict[str, list[Axis]] = {}
         if spec.task is Task.DETECTION:
@@ -111,7 +134,9 @@ class OpenedModel:
         """Return the numpy type of the input."""
         return np.dtype(INPUT_TYPES[self.source.type])
 
-    def info(self, shape: tuple[int, ...], output_name: str, run_time: float) -> ModelInfo:
+    def info(
+        self, shape: tuple[int, ...], output_name: str, run_time: float, warnings: tuple[str, ...]
+    ) -> ModelInfo:
         """Return what was found out while loading."""
         return ModelInfo(
             path=self.path,
@@ -120,10 +145,49 @@ class OpenedModel:
             input_shape=shape,
             input_type=self.source.type,
             output_name=output_name,
-            providers=tuple(self.session.get_providers()),
-            fallback=self.fallback,
+            providers=tuple(self._started),
+            fallback=describe_fallback(self._choice, self._started, self._errors),
             run_time=run_time,
+            warnings=warnings,
         )
+
+    def refreshed(self, info: ModelInfo) -> ModelInfo:
+        """Return `info` with the present providers: onnxruntime drops one that fails in a run."""
+        running = tuple(self.session.get_providers())
+        if running == info.providers:
+            return info
+        failed = ', '.join(name for name in info.providers if name not in running)
+        fallback = f'running on {running[0]}: {failed} failed while running the model'
+        return replace(info, providers=running, fallback=fallback)
+
+    def _open(self, spec: Spec, content: bytes | None) -> onnxruntime.InferenceSession:
+        """Start a session on the first provider that works; the CPU is the last resort."""
+        options = parse_options(spec.provider_options, spec.providers)
+        if TENSORRT in self._choice.use:
+            options[TENSORRT] = with_engine_cache(options[TENSORRT], self.sha256)
+        names = list(dict.fromkeys((*self._choice.use, CPU)))
+        while True:
+            try:
+                # onnxruntime's own fallback would only print the reason.
+                session = onnxruntime.InferenceSession(
+                    str(self.path) if content is None else content,
+                    _session_options(spec),
+                    providers=[(name, options.get(name, {})) for name in names],
+                    enable_fallback=False,
+                )
+            except Exception as error:
+                if names == [CPU]:
+                    what = _format_of(self.path) if content is None else f'{len(content)} bytes'
+                    raise ModelError(
+                        f'model {self.path} is no ONNX model that onnxruntime '
+                        f'{onnxruntime.__version__} can load ({what}): {describe_error(error)}'
+                    ) from error
+                failed = next(name for name in names if name != CPU)
+                names.remove(failed)
+                self._errors[failed] = describe_error(error)
+            else:
+                session.enable_fallback()
+                return session
 
 
 def hash_file(path: Path) -> str:
@@ -161,12 +225,7 @@ def _unreadable(path: Path, error: OSError) -> str:
     return f'model {path} cannot be read: {error.strerror}; make it readable for this user'
 
 
-def _open_session(
-    spec: Spec, path: Path, content: bytes | None
-) -> tuple[onnxruntime.InferenceSession, str]:
-    choice = choose_providers(
-        spec.providers, onnxruntime.get_all_providers(), onnxruntime.get_available_providers()
-    )
+def _session_options(spec: Spec) -> onnxruntime.SessionOptions:
     options = onnxruntime.SessionOptions()
     options.log_severity_level = LOG_ERRORS
     options.intra_op_num_threads = spec.threads_intra
@@ -174,16 +233,7 @@ def _open_session(
     # A thread that spins while it waits takes the processor from the robot's other nodes.
     for pool in ('intra', 'inter'):
         options.add_session_config_entry(f'session.{pool}_op.allow_spinning', str(int(spec.spin)))
-    source = str(path) if content is None else content
-    try:
-        session = onnxruntime.InferenceSession(source, options, providers=list(choice.use))
-    except Exception as error:
-        what = _format_of(path) if content is None else f'{len(content)} bytes'
-        raise ModelError(
-            f'model {path} is no ONNX model that onnxruntime {onnxruntime.__version__} can load '
-            f'({what}): {describe_error(error)}'
-        ) from error
-    return session, describe_fallback(choice, session.get_providers())
+    return options
 
 
 def _format_of(path: Path) -> str:

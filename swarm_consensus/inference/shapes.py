@@ -12,9 +12,30 @@ import math
 
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.spec import Layout, Spec
+from swarm_consensus.protocols.values import value
 
 # An axis as onnxruntime states it.
 Axis = int | str | None
+
+
+@value
+class Sides:
+    """
+    An input size that keeps the aspect ratio of the image, as transformers resizes for DETR.
+
+    :param shortest: length of the shorter side, px, unless the longer would exceed `longest`.
+    """
+
+    shortest: int
+    longest: int
+
+    def size_for(self, rows: int, columns: int) -> tuple[int, int]:
+        """Return height and width of the input for an image."""
+        low, high = sorted((rows, columns))
+        short, long = self.shortest, self.shortest * high // low
+        if long > self.longest:
+            short, long = max(1, round(self.longest * low / high)), self.longest
+        return (short, long) if rows <= columns else (long, short)
 
 
 def input_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, ...]:

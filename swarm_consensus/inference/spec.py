@@ -14,6 +14,7 @@ import math
 from typing import Any
 
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import distinct
 from swarm_consensus.protocols.values import value
 
 # Leaves a value to the model: to the default here, or to how a kind of detectors is trained.
@@ -38,6 +39,14 @@ class DetectorKind(Enum):
     RTDETR = 'rtdetr'
     DETR = 'detr'
     SSD = 'ssd'
+
+
+class Activation(Enum):
+    """The function that turns the outputs of a detector into scores."""
+
+    NONE = 'none'
+    SIGMOID = 'sigmoid'
+    SOFTMAX = 'softmax'
 
 
 class InputKind(Enum):
@@ -76,10 +85,12 @@ class Color(Enum):
 
 
 class Resize(Enum):
-    """How a pixel between pixels is found; both with half-pixel centres, without antialiasing."""
+    """The filter that resizes an image; all use half-pixel centres."""
 
     NEAREST = 'nearest'
-    BILINEAR = 'bilinear'
+    BILINEAR = 'bilinear'  # as OpenCV
+    BILINEAR_ANTIALIAS = 'bilinear_antialias'  # as Pillow
+    BICUBIC_ANTIALIAS = 'bicubic_antialias'
 
 
 class Fit(Enum):
@@ -134,6 +145,11 @@ class Spec:
     :param scan_range_max: ranges are clipped to it, m; 0: to the range_max of the message.
     :param image_pixels_max: larger pictures are refused before they are decoded.
     :param detector: layout of a detector's answers.
+    :param activation: of a detector with separate outputs for boxes and scores; None: detect it.
+    :param classes: the labels that a detector publishes; empty: all but the background.
+    :param provider_options: `<provider>.<option>=<value>` each.
+    :param crop_fraction: share of each side that a centre crop keeps, after `crop` and `fit`. It
+        is not a parameter: it comes from the files of the model.
     :param auto: the fields here that the user leaves to the model.
     """
 
@@ -166,11 +182,23 @@ class Spec:
     warm_up_runs: int = 3
     task: Task = Task.CLASSIFICATION
     detector: DetectorKind = DetectorKind.AUTO
+    activation: Activation | None = None
+    classes: tuple[str, ...] = ()
+    provider_options: tuple[str, ...] = ()
+    crop_fraction: float = 1.0
     auto: tuple[str, ...] = ()
+
+    @property
+    def normalises(self) -> bool:
+        """Whether any of `scale`, `mean` and `std` is set."""
+        return bool(self.scale or self.mean or self.std)
 
     def __post_init__(self) -> None:
         if self.task is Task.CLASSIFICATION:
             _check_labels(self.labels)
+            for name in ('classes', 'activation'):
+                if getattr(self, name):
+                    raise ModelError(f'{name} is for detectors: remove it, or set task: detection')
         elif not self.input.is_picture:
             raise ModelError(
                 f"input is {self.input.value!r}, but a detector looks at pictures: set it to "
@@ -251,12 +279,15 @@ def spec_from(values: Mapping[str, Any]) -> Spec:
         elif isinstance(value, list):
             value = tuple(value)
         arguments[field.name] = value
+    if values.get('labels_file') and arguments.get('task') is not Task.DETECTION:
+        arguments['labels'] = tuple(distinct(arguments['labels']))
     return Spec(**arguments, auto=tuple(left))
 
 
 _ENUMS: dict[str, type[Enum]] = {
     'task': Task,
     'detector': DetectorKind,
+    'activation': Activation,
     'input': InputKind,
     'output_kind': OutputKind,
     'layout': Layout,
@@ -278,7 +309,7 @@ def _check_labels(labels: tuple[str, ...]) -> None:
         if not label:
             raise ModelError('labels has an empty entry: every answer needs a name')
         if label in seen:
-            raise ModelError(f'labels has {label!r} twice: every answer needs a name of its own')
+            raise ModelError(f'labels has {label!r} twice: rename one, or use labels_file')
         seen.add(label)
 
 

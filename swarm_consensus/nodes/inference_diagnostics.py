@@ -104,10 +104,12 @@ def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
             DiagnosticStatus.STALE,
             f'no frame on {report.topic} for {report.since_frame:.0f} s',
         )
-    if report.trouble:
-        return DiagnosticStatus.WARN, report.trouble
-    if report.info.fallback:
-        return DiagnosticStatus.WARN, report.info.fallback
+    # A fallback lasts, so other trouble must not hide it.
+    warnings = [report.trouble, report.info.fallback, *report.info.warnings]
+    if any(warnings):
+        return DiagnosticStatus.WARN, '; '.join(filter(None, warnings))
+    if not new['published'] and not new['received']:
+        return DiagnosticStatus.OK, f'0 {report.unit}: no new frame on {report.topic}'
     return DiagnosticStatus.OK, f'{new["published"]} {report.unit}'
 
 

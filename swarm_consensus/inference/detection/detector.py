@@ -12,19 +12,22 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.inference.detection.boxes import Floats, Indices, corners_of, suppress
-from swarm_consensus.inference.detection.heads import Activation, Scored
-from swarm_consensus.inference.detection.hub_files import with_files_beside
-from swarm_consensus.inference.detection.metadata import Metadata, read_metadata
 from swarm_consensus.inference.detection.recognition import AnswerLayout, Output, recognise
 from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.exported import (
+    describe_sources,
+    find_metadata,
+    with_preprocessing,
+    with_size,
+)
+from swarm_consensus.inference.labels import published_classes
+from swarm_consensus.inference.metadata import IMAGENET, Metadata
 from swarm_consensus.inference.preprocess import ImagePreprocessor
-from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, OpenedModel
-from swarm_consensus.inference.shapes import input_shape, picture_size
+from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo, OpenedModel
+from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
 from swarm_consensus.protocols.values import value
 
-# Of ImageNet: what transformers for detection are fed with, as far as they end in a softmax.
-MEAN, STD = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
 # More candidates are too many to compare, and a sign of a threshold that is too low.
 CANDIDATES_MAX = 3000
 
@@ -71,51 +74,73 @@ class Detector:
     :param content: as for `Model`.
     :raises ModelError: with what is wrong and which parameter to change.
     :ivar spec: with nothing left open.
+    :ivar published: the labels that detections can have.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
-        opened = OpenedModel(spec, content)
+        opened = self._opened = OpenedModel(spec, content)
         self._session, source = opened.session, opened.source
-        properties = self._session.get_modelmeta().custom_metadata_map
-        metadata = read_metadata(properties)
-        if not metadata.labels:
-            metadata = with_files_beside(metadata, opened.path)
+        metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
+        self._metadata = metadata = replace(
+            metadata, activation=spec.activation or metadata.activation
+        )
         declared = list(source.shape)
         self.batch = 1
         if len(declared) == 4 and isinstance(declared[0], int) and declared[0] > 1:
             self.batch, declared[0] = declared[0], 1
-        spec = _with_input(spec, declared, metadata)
+        sides = metadata.sides if self.batch == 1 and _size_is_free(spec, declared) else None
+        spec = with_size(_with_channels(spec, declared), declared, metadata)
         shape = input_shape(spec, source.name, declared)
         pictures = np.zeros((shape[0] * self.batch, *shape[1:]), opened.input_dtype)
-        self._feed = {source.name: pictures}
+        self._set_input(pictures, picture_size(spec, shape))
         known = [output.name for output in self._session.get_outputs()]
         self._names = [spec.output] if spec.output else known
-        self._size = picture_size(spec, shape)
-        if SIZE_INPUT in opened.others:
-            # Boxes are to be in pixels of the input, as those of other networks.
-            size = [self._size[::-1]] * self.batch
-            self._feed[SIZE_INPUT] = np.array(size, np.int64)
-        if MASK_INPUT in opened.others:
-            # Often it has a size of its own, and the picture is everywhere.
-            axes = zip(opened.others[MASK_INPUT], (self.batch, *self._size), strict=True)
-            mask = [axis if isinstance(axis, int) else length for axis, length in axes]
-            self._feed[MASK_INPUT] = np.ones(mask, np.int64)
         labels = spec.labels or metadata.labels
-        self.layout = recognise(
+        layout = self.layout = recognise(
             self._first_run(spec), spec.detector, labels, metadata, *self._size
         )
-        self._names = list(self.layout.outputs)
-        self._cut_first = metadata.cut_first
-        self.spec = _as_trained(replace(spec, labels=labels), self.layout, metadata)
-        brightest = 255.0 if self.layout.kind is DetectorKind.YOLOX else 1.0
+        if spec.activation and layout.kind is not DetectorKind.DETR:
+            raise ModelError(
+                f'activation is for the layout detr, but the model has {layout.kind.value}: '
+                'remove it'
+            )
+        self._names = list(layout.outputs)
+        classes = published_classes(labels, spec.classes)
+        self.published = [labels[number] for number in classes]
+        self._is_published = np.isin(np.arange(len(labels)), classes)
+        takes_bytes = opened.input_dtype == np.uint8
+        self.spec = _as_trained(replace(spec, labels=labels), layout, metadata, takes_bytes)
+        brightest = 255.0 if layout.kind is DetectorKind.YOLOX else 1.0
         if metadata.pixels is not None:
             brightest = metadata.pixels.brightest
+        # A grid of cells is only valid for one input size.
+        self._sides = sides if layout.grid is None else None
         # The others of a batch stay empty.
         first = pictures[:1] if self.batch > 1 else pictures
         self.preprocessor = ImagePreprocessor(
-            self.spec, shape, opened.input_dtype, brightest, first
+            self.spec, shape, opened.input_dtype, brightest, first, self._sides
         )
-        self.info = opened.info(shape, ', '.join(self._names), self._warm_up())
+        warnings = (layout.guess,) if layout.guess else ()
+        self._info = opened.info(shape, ', '.join(self._names), self._warm_up(), warnings)
+
+    def _set_input(self, pictures: NDArray[Any], size: tuple[int, int]) -> None:
+        """Feed this buffer from now on, with the other inputs that depend on its size."""
+        others = self._opened.others
+        self._size = size
+        self._feed = {self._opened.source.name: pictures}
+        if SIZE_INPUT in others:
+            # Boxes are to be in pixels of the input, as those of other networks.
+            self._feed[SIZE_INPUT] = np.array([size[::-1]] * self.batch, np.int64)
+        if MASK_INPUT in others:
+            # Often it has a size of its own, and the picture is everywhere.
+            axes = zip(others[MASK_INPUT], (self.batch, *size), strict=True)
+            mask = [axis if isinstance(axis, int) else length for axis, length in axes]
+            self._feed[MASK_INPUT] = np.ones(mask, np.int64)
+
+    @property
+    def info(self) -> ModelInfo:
+        """Return what loading found out, with the providers that run the model now."""
+        return self._opened.refreshed(self._info)
 
     @property
     def description(self) -> str:
@@ -131,7 +156,11 @@ class Detector:
         ]
         if self.batch > 1:
             parts.append(f'batch of {self.batch}, of which one is used')
-        return ', '.join(parts)
+        if self._sides is not None:
+            parts.append('input size follows the aspect ratio of the image')
+        if layout.guess:
+            parts.append('scores read by a guess')
+        return ', '.join([*parts, *describe_sources(self._metadata)])
 
     def run(self) -> list[NDArray[Any]]:
         """
@@ -139,6 +168,9 @@ class Detector:
 
         :raises Exception: whatever onnxruntime raises; see `describe_error`.
         """
+        buffer = self.preprocessor.buffer
+        if self._sides is not None and buffer is not self._feed[self._opened.source.name]:
+            self._set_input(buffer, picture_size(self.spec, buffer.shape))
         answers = self._session.run(self._names, self._feed)
         return [answer[0] for answer in answers] if self.layout.batched else answers
 
@@ -152,6 +184,12 @@ class Detector:
         layout = self.layout
         found = layout.head.candidates(answers, thresholds.score_min)
         scores, classes, written, rows = found.scores, found.classes, found.boxes, found.rows
+        # Unwanted classes go first, so that they do not count against the limits. Classes without
+        # a label stay, to be reported below.
+        unnamed = (classes < 0) | (classes >= len(self._is_published))
+        keep = unnamed | self._is_published.take(classes, mode='clip')
+        if not keep.all():
+            scores, classes, written, rows = scores[keep], classes[keep], written[keep], rows[keep]
         if len(scores) > CANDIDATES_MAX:
             best = np.argpartition(-scores, CANDIDATES_MAX)[:CANDIDATES_MAX]
             scores, classes, written, rows = scores[best], classes[best], written[best], rows[best]
@@ -171,7 +209,7 @@ class Detector:
         if refused:
             scores, classes, corners = scores[usable], classes[usable], corners[usable]
         inside = np.ones(len(scores), np.bool_)
-        if self._cut_first:
+        if self._metadata.cut_first:
             corners, inside = self._in_picture(corners)
             scores, classes, corners = scores[inside], classes[inside], corners[inside]
         if layout.suppressed:
@@ -181,7 +219,7 @@ class Detector:
                 corners, scores, classes, thresholds.overlap_max, thresholds.detections_max
             )
         corners = corners[kept]
-        if not self._cut_first:
+        if not self._metadata.cut_first:
             corners, inside = self._in_picture(corners)
             kept, corners = kept[inside], corners[inside]
         if not inside.all():
@@ -232,8 +270,14 @@ class Detector:
         return quickest
 
 
-def _with_input(spec: Spec, declared: Sequence[Any], metadata: Metadata) -> Spec:
-    """Fill in size, colours and order of the input, where only the file of the model says them."""
+def _size_is_free(spec: Spec, declared: Sequence[Axis]) -> bool:
+    """Whether neither the model nor the user fixes the size or shape of a channels-first input."""
+    fixed = spec.input_height or spec.input_width or spec.crop or 'fit' not in spec.auto
+    return not fixed and [isinstance(axis, int) for axis in declared[-2:]] == [False, False]
+
+
+def _with_channels(spec: Spec, declared: Sequence[Axis]) -> Spec:
+    """Fill in the colours and the order of the axes from the shape of the input."""
     if len(declared) != 4:
         return spec
     if spec.layout is Layout.NCHW and declared[1] not in (1, 3) and declared[3] in (1, 3):
@@ -241,15 +285,10 @@ def _with_input(spec: Spec, declared: Sequence[Any], metadata: Metadata) -> Spec
     channels_first = spec.layout is Layout.NCHW
     if 'color' in spec.auto and declared[1 if channels_first else 3] == 1:
         spec = replace(spec, color=Color.GRAY)
-    height, width = declared[2:] if channels_first else declared[1:3]
-    if not isinstance(height, int) and not spec.input_height:
-        spec = replace(spec, input_height=metadata.height)
-    if not isinstance(width, int) and not spec.input_width:
-        spec = replace(spec, input_width=metadata.width)
     return spec
 
 
-def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata) -> Spec:
+def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata, takes_bytes: bool) -> Spec:
     """Fill in how networks of this kind are fed, where the user leaves it open."""
     kind = layout.kind
     if 'fit' in spec.auto:
@@ -263,11 +302,6 @@ def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata) -> Spec:
         spec = replace(spec, fit=fit)
     if 'color' in spec.auto and kind is DetectorKind.YOLOX and spec.color is Color.RGB:
         spec = replace(spec, color=Color.BGR)
-    head = layout.head
-    if spec.mean or spec.std or spec.scale or spec.color is not Color.RGB:
-        return spec
-    if metadata.pixels is not None:
-        return replace(spec, mean=metadata.pixels.mean, std=metadata.pixels.std)
-    if isinstance(head, Scored) and head.activation is Activation.SOFTMAX:
-        return replace(spec, mean=MEAN, std=STD)
-    return spec
+    if metadata.pixels is None and layout.imagenet:
+        metadata = replace(metadata, pixels=IMAGENET)
+    return with_preprocessing(spec, metadata, takes_bytes)

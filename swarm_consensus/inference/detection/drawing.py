@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image, ImageDraw
+from PIL import Image, ImageDraw, ImageFont
 
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.pixels import Pixels
@@ -24,6 +24,7 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
     image = Image.fromarray(as_rgb(pixels))
     pen = ImageDraw.Draw(image)
     line = max(1, round(min(image.size) / 200))
+    font = ImageFont.load_default(max(10, min(image.size) // 36))
     # The best last, on top of the others.
     for corners, score, number in reversed(
         list(zip(boxes.corners.tolist(), boxes.scores, boxes.classes, strict=True))
@@ -33,9 +34,9 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
         left, top, right, bottom = corners
         pen.rectangle((left, top, max(left, right - 1), max(top, bottom - 1)), None, color, line)
         caption = f'{labels[number]} {score:.2f}'
-        frame = pen.textbbox((left + line, top + line), caption)
+        frame = pen.textbbox((left + line, top + line), caption, font)
         pen.rectangle(frame, color)
-        pen.text((left + line, top + line), caption, (0, 0, 0))
+        pen.text((left + line, top + line), caption, (0, 0, 0), font)
     return np.asarray(image)
 
 

@@ -8,7 +8,6 @@ all of them are. Answers are those of one picture, without the axis of the batch
 from __future__ import annotations
 
 from collections.abc import Sequence
-from enum import Enum
 import math
 from typing import Any, Protocol
 
@@ -17,20 +16,13 @@ from numpy.typing import NDArray
 
 from swarm_consensus.inference.detection.boxes import Indices
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
+from swarm_consensus.inference.spec import Activation
 from swarm_consensus.protocols.values import value
 
 Answers = Sequence[NDArray[Any]]
 
 # By which rounding may bring a score beyond 0 or 1.
 SCORE_TOLERANCE = 0.01
-
-
-class Activation(Enum):
-    """What is still to be done to make scores of what a network answers."""
-
-    NONE = 'none'
-    SIGMOID = 'sigmoid'
-    SOFTMAX = 'softmax'
 
 
 @value
@@ -114,12 +106,14 @@ class Scored:
     """
     Boxes in one output, and a score for each label in another.
 
-    :param first: column of the first label; the one before it, if any, is for what is no thing.
+    :param first: column of the first label; the one before it, if any, is the background.
+    :param background: labels that mean background; they never count as the best label of a box.
     """
 
     labels: int
     first: int = 0
     activation: Activation = Activation.NONE
+    background: tuple[int, ...] = ()
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
@@ -131,6 +125,9 @@ class Scored:
             scores = shares / shares.sum(axis=1, keepdims=True)
             activation = Activation.NONE
         scores = scores[:, self.first : self.first + self.labels]
+        if self.background:
+            scores = scores.copy()
+            scores[:, self.background] = -np.inf
         rows = above(scores.max(axis=1), score_min, activation)
         # Transformers that score each label by itself are trained and judged with all of them.
         multi_label = activation is Activation.SIGMOID

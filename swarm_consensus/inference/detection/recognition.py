@@ -2,7 +2,8 @@
 Finds out which layout the answers of a detector have: by their shapes and names, by what its file
 says of itself, and by how many labels there are.
 
-What the numbers of a first run are used for is only how boxes are written within a layout.
+What the numbers of a first run are used for is only how boxes and scores are written within a
+layout.
 """
 
 from __future__ import annotations
@@ -22,17 +23,17 @@ from swarm_consensus.inference.detection.boxes import (
 )
 from swarm_consensus.inference.detection.heads import (
     SCORE_TOLERANCE,
-    Activation,
     Final,
     Head,
     Listed,
-    Scored,
     Table,
 )
-from swarm_consensus.inference.detection.metadata import TURNED_TASK, Metadata
+from swarm_consensus.inference.detection.scoring import find_scoring
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import background_classes
+from swarm_consensus.inference.metadata import TURNED_TASK, Metadata
 from swarm_consensus.inference.shapes import show
-from swarm_consensus.inference.spec import DetectorKind
+from swarm_consensus.inference.spec import Activation, DetectorKind
 from swarm_consensus.protocols.values import value
 
 # More boxes than these are not what is left after suppression.
@@ -49,7 +50,8 @@ NETWORKS = {
 }
 # Tasks whose candidates have more numbers behind the scores.
 LONGER_TASKS = ('segment', 'pose')
-NOTHING = ('background', '__background__', 'n/a', '???', 'none')
+# The names that RF-DETR gives its boxes and logits; older exports have no metadata.
+RFDETR_OUTPUTS = ('dets', 'labels')
 
 
 @value
@@ -71,6 +73,8 @@ class AnswerLayout:
     :param suppressed: whether of each thing only one box is left.
     :param candidates: how many boxes there are before anything is dropped.
     :param grid: the cells that they belong to; None: there are none.
+    :param imagenet: networks of this layout are trained with ImageNet's mean and deviation.
+    :param guess: what was guessed and how to settle it; '' if nothing was.
     """
 
     kind: DetectorKind
@@ -81,6 +85,8 @@ class AnswerLayout:
     suppressed: bool
     candidates: int
     grid: Grid | None = None
+    imagenet: bool = False
+    guess: str = ''
 
 
 @value
@@ -108,6 +114,7 @@ def recognise(
     Find the layout of a network's answers.
 
     :param wanted: the layout that the user declares.
+    :param metadata: with the activation that the user declares, if any.
     :param height: of the network's input, in px, like `width`.
     :raises ModelError: none fits, or more than one; says what to add or change.
     """
@@ -116,7 +123,7 @@ def recognise(
     known: list[int] = []
     boxes = _boxes(outputs)
     if boxes is not None:
-        layout = _set_of_outputs(boxes, outputs, wanted, labels, height, width)
+        layout = _set_of_outputs(boxes, outputs, wanted, labels, metadata, height, width)
         if layout is not None:
             return layout
         scores = _scores(boxes, outputs)
@@ -246,7 +253,7 @@ def _table(
 def _boxes(outputs: Sequence[Output]) -> Output | None:
     """Return the output that has boxes and nothing else; None: there is none."""
     found = [o for o in outputs if o.answer.ndim in (2, 3) and o.answer.shape[-1] == 4]
-    found = [o for o in found if _named(o, 'box')] or found
+    found = [o for o in found if _named(o, 'box', 'dets')] or found
     return found[0] if found and len(outputs) > 1 else None
 
 
@@ -267,6 +274,7 @@ def _set_of_outputs(
     outputs: Sequence[Output],
     wanted: DetectorKind,
     labels: Sequence[str],
+    metadata: Metadata,
     height: int,
     width: int,
 ) -> AnswerLayout | None:
@@ -278,14 +286,14 @@ def _set_of_outputs(
     if scores:
         raw = wanted is DetectorKind.DETR
         raw |= wanted is DetectorKind.AUTO and _are_logits(scores[0].answer)
-        return _scored(boxes, scores[0], len(labels), raw, height, width)
+        return _scored(boxes, scores[0], labels, raw, metadata, height, width)
     single = [o for o in outputs if o.answer.shape == boxes.answer.shape[:-1]]
     classes = [o for o in single if _named(o, 'class', 'label') or o.answer.dtype.kind in 'iu']
     certain = [o for o in single if o not in classes]
     if len(classes) != 1 or len(certain) != 1:
         return None
     counts = [o for o in outputs if _named(o, 'num') and o.answer.size == 1]
-    first = _named(classes[0], 'detection_classes') and labels[0].lower() not in NOTHING
+    first = _named(classes[0], 'detection_classes') and 0 not in background_classes(labels)
     y_first = _named(boxes, 'detection_boxes')
     return AnswerLayout(
         kind=DetectorKind.SSD,
@@ -304,16 +312,21 @@ def _named(output: Output, *words: str) -> bool:
 
 
 def _scored(
-    boxes: Output, scores: Output, labels: int, raw: bool, height: int, width: int
+    boxes: Output,
+    scores: Output,
+    labels: Sequence[str],
+    raw: bool,
+    metadata: Metadata,
+    height: int,
+    width: int,
 ) -> AnswerLayout:
     batched = boxes.answer.ndim == 3
     table = boxes.answer[0] if batched else boxes.answer
-    spare = scores.answer.shape[-1] > labels
-    if raw:
-        # The last is for no thing, as DETR has it; networks without one score each label by itself.
-        head = Scored(labels, 0, Activation.SOFTMAX if spare else Activation.SIGMOID)
-    else:
-        head = Scored(labels, int(spare))
+    blank = scores.answer[0] if batched else scores.answer
+    # Some exports have the activation in their graph, whatever their configuration says.
+    head, guess = find_scoring(blank, labels, metadata.activation if raw else Activation.NONE)
+    rfdetr = (boxes.name, scores.name) == RFDETR_OUTPUTS
+    spare = blank.shape[-1] > len(labels)
     grid = grid_of(len(table), height, width)
     return AnswerLayout(
         kind=DetectorKind.DETR if raw else DetectorKind.SSD,
@@ -321,9 +334,12 @@ def _scored(
         batched=batched,
         head=head,
         encoding=find_encoding(table, grid, height, width, (Form.CORNERS, Form.CENTRE)),
-        suppressed=raw and grid is None,
+        # Logits for thousands of anchors come from an SSD, whose boxes overlap.
+        suppressed=raw and grid is None and len(table) <= FINAL_MAX,
         candidates=len(table),
         grid=grid,
+        imagenet=raw and (spare or rfdetr or head.activation is Activation.SOFTMAX),
+        guess=guess,
     )
 
 

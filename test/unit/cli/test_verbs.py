@@ -213,6 +213,24 @@ def test_check_says_what_a_detector_is_and_sees(
     assert 'missing.png cannot be read' in capsys.readouterr().err
 
 
+def test_check_names_a_missing_provider_and_a_guess(
+    good: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    good.write_text(
+        'swarm: team\nrobots: [a]\ninference:\n- task: detection\n  model: m.onnx\n'
+        '  labels: [ball, cone]\n  classes: [cone]\n'
+        '  providers: [TensorrtExecutionProvider, CPUExecutionProvider]\n'
+        '  provider_options: [tensorrt.trt_fp16_enable=true]\n'
+    )
+    answers = {'boxes': np.full((1, 20, 4), 0.5, np.float32), 'logits': np.full((1, 20, 3), -5.0)}
+    answering_model(good.parent / 'm.onnx', [1, 3, 32, 32], answers)
+    assert main(['check', str(good)]) == 0
+    said = capsys.readouterr()
+    assert said.out.splitlines()[-2:] == ['    runs on CPUExecutionProvider', '    finds cone']
+    assert 'TensorrtExecutionProvider not in this build of onnxruntime' in said.err
+    assert 'confirm with `activation: sigmoid`' in said.err
+
+
 # -- keys ------------------------------------------------------------------------------------------
 
 WITH_KEYS = 'swarm: team\nrobots: [a, b, c, d]\nsubjects:\n  mode:\nkeys: {folder: keys}\n'

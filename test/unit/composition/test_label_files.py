@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
+import numpy as np
 import pytest
+from swarm_testing.onnx_models import answering_model
 
+from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm_file import parse_swarm
 
@@ -45,7 +49,6 @@ def test_labels_of_an_editor_that_saves_utf16_are_the_same(tmp_path):
         (b'', 'names.txt is empty; it must have one label a line'),
         (b'a\n\nb\n', 'but line 2 of'),
         (b'\xff\xfe\x00', 'is no text in UTF-8'),
-        (b'a\nb\na\n', 'subjects.sign.labels[2]: label "a" stands there already'),
     ],
 )
 def test_a_file_that_will_not_do_is_said_with_the_line_that_names_it(tmp_path, labels, said):
@@ -60,3 +63,78 @@ def test_labels_stand_in_one_place(tmp_path):
     text = SWARM.replace('level: fused', 'labels: [a, b]')
     with pytest.raises(SwarmFileError, match='has `labels` and `labels_file`; leave one'):
         read(tmp_path, b'a\nb\n', text)
+
+
+def test_duplicates_as_in_imagenet_get_their_class_number(tmp_path):
+    long = 'x' * 185
+    swarm = read(tmp_path, f'crane\n{long}\ncrane\n'.encode())
+    wanted = ['crane', long, 'crane (2)']
+    assert swarm.subjects['sign']['labels'] == wanted
+    nodes = [node for node in compose(swarm) if 'model' in node.parameters]
+    assert [node.parameters['labels'] for node in nodes] == [wanted] * 3
+
+
+@pytest.mark.parametrize(
+    'content',
+    [
+        ['a', 'b'],
+        {'1': ['n02', 'b'], '0': ['n01', 'a']},
+        {'id2label': {'0': 'a', '1': 'b'}},
+        {'label_names': ['a', 'b']},
+    ],
+)
+def test_labels_come_from_a_json_file(tmp_path, content):
+    text = SWARM.replace('names.txt', 'names.json')
+    (tmp_path / 'names.json').write_text(json.dumps(content))
+    assert read(tmp_path, None, text).subjects['sign']['labels'] == ['a', 'b']
+    for invalid, said in (('{', 'is invalid JSON'), ('{"port": 80}', 'has no labels')):
+        (tmp_path / 'names.json').write_text(invalid)
+        with pytest.raises(SwarmFileError, match=said):
+            read(tmp_path, None, text)
+
+
+UNLABELLED = """\
+swarm: team
+robots: [a, b]
+inference: [{subject: sign/left, model: m.onnx}]
+subjects:
+  sign:
+"""
+
+
+def classifier(path: Path, **properties: str) -> None:
+    answering_model(path, [1, 3, 8, 8], {'y': np.zeros((1, 3), np.float32)}, properties)
+
+
+@pytest.mark.parametrize(
+    ('file', 'content'),
+    [
+        ('config.json', '{"id2label": {"0": "a", "1": "b", "2": "a"}}'),
+        ('labels.txt', 'a\nb\na\n'),
+        ('', "{0: 'a', 1: 'b', 2: 'a'}"),
+    ],
+)
+def test_a_subject_without_labels_has_those_of_its_classifier(tmp_path, file, content):
+    classifier(tmp_path / 'm.onnx', **({} if file else {'names': content}))
+    if file:
+        (tmp_path / file).write_text(content)
+    swarm = parse_swarm(UNLABELLED, tmp_path / 'swarm.yaml')
+    assert swarm.subjects['sign']['labels'] == ['a', 'b', 'a (2)']
+    swarm = parse_swarm(UNLABELLED + '    labels: [x, y, z]\n', tmp_path / 'swarm.yaml')
+    assert swarm.subjects['sign']['labels'] == ['x', 'y', 'z']
+
+
+def test_models_that_cannot_give_a_subject_its_labels(tmp_path):
+    def refused(said: str, text: str = UNLABELLED) -> None:
+        with pytest.raises(SwarmFileError, match=f'subjects.sign.labels: missing.*{said}'):
+            parse_swarm(text, tmp_path / 'swarm.yaml')
+
+    (tmp_path / 'm.onnx').write_text('not a model')
+    refused('is not an ONNX model')
+    classifier(tmp_path / 'm.onnx')
+    refused('gives beliefs about it')
+    classifier(tmp_path / 'm.onnx', names=json.dumps(list(range(7000))))
+    refused('the model has 7000 labels')
+    classifier(tmp_path / 'n.onnx', names='["a", "b", "c"]')
+    own = '[a, {name: b, inference: [{subject: sign, model: n.onnx}]}]'
+    refused('have different labels', UNLABELLED.replace('[a, b]', own))

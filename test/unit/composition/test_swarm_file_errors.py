@@ -446,7 +446,8 @@ CASES = {
     ),
     'label twice': (
         'swarm: team\nrobots: 2\nsubjects:\n  sign:\n    labels: [stop, go, stop]\n',
-        'swarm.yaml:5: subjects.sign.labels[2]: label "stop" stands there already',
+        'swarm.yaml:5: subjects.sign.labels[2]: duplicate label "stop"; rename it, '
+        'or use `labels_file`',
     ),
     'empty label': (
         'swarm: team\nrobots: 2\nsubjects:\n  sign:\n    labels: [stop, ""]\n',

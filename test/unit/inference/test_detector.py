@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+import json
 from pathlib import Path
 from typing import Any
 
@@ -349,6 +350,119 @@ def test_how_many_labels_a_set_of_outputs_has(tmp_path):
         detector(tmp_path, detr(), labels=['ball', 'box'])
     with pytest.raises(ModelError, match='does not name them: give its labels'):
         detector(tmp_path, ssd_listed(), labels=[])
+
+
+# -- activation, background and classes -----------------------------------------------------------
+
+
+def rfdetr() -> dict[str, np.ndarray]:
+    """Logits for sigmoids, with one more column that is not used."""
+    logits, boxes = detr_by_sigmoid().values()
+    return {'dets': boxes, 'labels': np.column_stack([logits, np.full(len(logits), -4.0)])}
+
+
+def rfdetr_metadata(**about: Any) -> dict[str, str]:
+    return {'rfdetr_inference': json.dumps({'schema_version': 1, 'task': 'detect', **about})}
+
+
+def test_rfdetr_is_read_by_its_metadata(tmp_path):
+    about = {'class_names': LABELS, 'num_classes': 3, 'means': [0.1] * 3, 'stds': [0.2] * 3}
+    model = detector(tmp_path, rfdetr(), rfdetr_metadata(**about), labels=[])
+    check(seen(model), EXPECTED)
+    assert (model.spec.labels, model.spec.mean, model.spec.std) == (LABELS, (0.1,) * 3, (0.2,) * 3)
+    assert model.info.warnings == ()
+
+
+def test_gaps_in_the_class_numbers_of_rfdetr_are_not_published(tmp_path):
+    names = {'1': 'box', '3': 'bag'}
+    properties = rfdetr_metadata(class_id_to_name=names, num_classes=3)
+    model = detector(tmp_path, rfdetr(), properties, labels=[])
+    assert model.published == ['box', 'bag']
+    check(seen(model), EXPECTED[1:])
+
+
+@pytest.mark.parametrize('text', ['{', '[]', '{"stds": [0]}', '{"class_id_to_name": {"a": "b"}}'])
+def test_invalid_metadata_of_rfdetr_is_an_error(tmp_path, text):
+    with pytest.raises(ModelError, match='rfdetr_inference is invalid'):
+        detector(tmp_path, rfdetr(), {'rfdetr_inference': text})
+
+
+@pytest.mark.parametrize(('answers', 'activation'), [(rfdetr, 'sigmoid'), (detr, 'softmax')])
+def test_a_guessed_activation_is_reported_until_it_is_confirmed(tmp_path, answers, activation):
+    guessed = detector(tmp_path, answers())
+    check(seen(guessed), EXPECTED)
+    assert guessed.spec.mean == (0.485, 0.456, 0.406)
+    assert 'guess' in guessed.description
+    assert f'confirm with `activation: {activation}`' in guessed.info.warnings[0]
+    confirmed = detector(tmp_path, answers(), activation=activation)
+    check(seen(confirmed), EXPECTED)
+    assert confirmed.info.warnings == () and 'guess' not in confirmed.description
+
+
+def test_the_declared_activation_overrides_the_metadata(tmp_path):
+    check(seen(detector(tmp_path, detr(), rfdetr_metadata(), activation='softmax')), EXPECTED)
+    with pytest.raises(ModelError, match='activation is for the layout detr'):
+        detector(tmp_path, yolov8(), activation='softmax')
+
+
+@pytest.mark.parametrize('logits', [False, True], ids=['probabilities', 'logits'])
+@pytest.mark.parametrize('first', [True, False], ids=['first', 'last'])
+@pytest.mark.parametrize('name', [None, 'background', '__background__', 'no object'])
+def test_the_background_is_never_published(tmp_path, logits, first, name):
+    """It may be the first or the last column, with or without a label."""
+    answers = detr()
+    scores = np.roll(answers.pop('logits'), int(first), axis=1)
+    answers['scores'] = scores if logits else np.exp(scores - 3.0)
+    labels = list(LABELS)
+    if name:
+        labels.insert(0 if first else len(labels), name)
+    model = detector(tmp_path, answers, labels=labels)
+    boxes = seen(model)
+    assert [labels[number] for number in boxes.classes] == ['ball', 'box']
+    assert boxes.scores == pytest.approx([0.9, 0.7], abs=0.01)
+    assert (boxes.refused, model.published) == (0, list(LABELS))
+
+
+def test_a_box_is_kept_although_the_background_scores_higher(tmp_path):
+    answers = ssd_scores()
+    answers['scores'][90] = 0.6, 0.0, 0.0, 0.4
+    boxes = seen(detector(tmp_path, answers, labels=['background', *LABELS]))
+    assert boxes.classes.tolist() == [1, 2, 3]
+
+
+@pytest.mark.parametrize('answers', [yolov8, end_to_end, ssd_listed], ids=lambda a: a.__name__)
+def test_a_background_label_is_dropped_in_other_layouts(tmp_path, answers):
+    check(seen(detector(tmp_path, answers(), labels=['Background', 'box', 'cone'])), EXPECTED[1:])
+
+
+def test_a_background_under_another_name_is_reported(tmp_path):
+    (warning,) = detector(tmp_path, ssd_scores(), labels=['rest', *LABELS]).info.warnings
+    assert "most candidates on a blank image are 'rest'" in warning
+
+
+@pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
+def test_classes_keeps_only_the_named_labels(tmp_path, answers):
+    model = detector(tmp_path, answers(), classes=['box', 'cone'])
+    seen(model)
+    # The ball has a higher score, and must not use up the limit.
+    boxes = model.read(model.run(), Thresholds(0.25, 0.45, 1))
+    check(boxes, EXPECTED[1:])
+    assert boxes.refused == 0
+
+
+@pytest.mark.parametrize(
+    ('name', 'said'),
+    [
+        ('Cones', "did you mean 'cone'"),
+        ('ball', "did you mean 'sports ball'"),
+        ('2', "not class numbers; did you mean 'cone'"),
+        ('zebra', 'its labels are sports ball, cone'),
+        ('background', 'is never published'),
+    ],
+)
+def test_a_class_that_matches_nothing_is_an_error(tmp_path, name, said):
+    with pytest.raises(ModelError, match=f"classes has '{name}', .*{said}"):
+        detector(tmp_path, yolov8(), labels=['background', 'sports ball', 'cone'], classes=[name])
 
 
 # -- answers that cannot be -----------------------------------------------------------------------

@@ -10,16 +10,17 @@ from swarm_testing.onnx_models import linear_model
 
 from swarm_consensus.inference.dry_run import dry_run
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.spec import Spec, spec_from
+from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.spec import spec_from
 
 WEIGHTS = np.random.default_rng(0).normal(size=(12, 3)).astype(np.float32)
 # Each input is between 0 and 1, and so is what comes out.
 SCORES = np.full((12, 3), [0.08, 0.05, 0.01], np.float32)
 
 
-def declared(path: Path, kind: str) -> Spec:
+def declared(path: Path, kind: str) -> Model:
     values = {'input': 'tensor', 'model': str(path), 'labels': ['a', 'b', 'c']}
-    return spec_from(values | {'output_kind': kind})
+    return Model(spec_from(values | {'output_kind': kind}))
 
 
 @pytest.fixture

@@ -12,11 +12,11 @@ import pytest
 from swarm_testing.onnx_models import answering_model, save_model, value
 
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
-from swarm_consensus.inference.detection.hub_files import with_files_beside
-from swarm_consensus.inference.detection.metadata import Metadata, PixelRange
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.hub_files import with_files_beside
+from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.pixels import pixels_of
-from swarm_consensus.inference.spec import Color, spec_from
+from swarm_consensus.inference.spec import Color, Task, spec_from
 
 # As the tools write them, less what says nothing about detectors.
 CONFIG = {'model_type': 'detr', 'id2label': {'1': 'box', '0': 'N/A', '2': 'ball'}}
@@ -66,6 +66,20 @@ def test_an_export_needs_no_options(tmp_path, folder):
     np.testing.assert_allclose(model.preprocessor.buffer[0, :, 9, 9], [2, 3, 7], atol=1e-5)
 
 
+def test_the_input_follows_the_aspect_ratio_of_each_image(tmp_path):
+    sides = {'shortest_edge': 60, 'longest_edge': 150}
+    write(tmp_path, preprocessor=PREPROCESSOR | {'size': sides})
+    path = answering_model(tmp_path / 'model.onnx', OPEN, ANSWERS)
+    model = load(path)
+    for image, size in (((90, 60), (90, 60)), ((100, 500), (30, 150)), ((100, 200), (60, 120))):
+        model.preprocessor.write(pixels_of(np.zeros((*image, 3), np.uint8), Color.RGB))
+        assert model.preprocessor.buffer.shape[2:] == size
+        check(model)
+    fixed = load(path, fit='stretch')
+    check(fixed)
+    assert fixed.preprocessor.buffer.shape[2:] == (60, 80)
+
+
 def test_what_the_user_declares_comes_first(tmp_path):
     write(tmp_path)
     path = answering_model(tmp_path / 'model.onnx', OPEN, ANSWERS)
@@ -103,21 +117,21 @@ def test_the_picture_fills_the_mask(tmp_path):
 )
 def test_sizes_and_pixels_as_the_files_write_them(tmp_path, changes, height, width, pixels):
     write(tmp_path, preprocessor=PREPROCESSOR | changes)
-    told = with_files_beside(Metadata(), tmp_path / 'model.onnx')
+    told = with_files_beside(Metadata(), tmp_path / 'model.onnx', Task.DETECTION)
     assert (told.height, told.width, told.pixels) == (height, width, pixels)
 
 
 def test_damaged_files_and_those_of_others(tmp_path):
     path = tmp_path / 'model.onnx'
-    assert with_files_beside(Metadata(), path) == Metadata()
+    assert with_files_beside(Metadata(), path, Task.DETECTION) == Metadata()
     for other in ({'port': 80}, ['id2label'], {'id2label': 'none'}):
-        write(tmp_path, other, 'not looked at')
-        assert with_files_beside(Metadata(), path) == Metadata()
+        (tmp_path / 'config.json').write_text(json.dumps(other))
+        assert with_files_beside(Metadata(), path, Task.DETECTION) == Metadata()
     for size in ({'height': 'tall'}, {'height': 9}, [60, 80]):
         write(tmp_path, preprocessor={'size': size})
         with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
-            with_files_beside(Metadata(), path)
+            with_files_beside(Metadata(), path, Task.DETECTION)
     for damaged in ('text', {'image_mean': 0.5}):
         write(tmp_path, preprocessor=damaged)
         with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
-            with_files_beside(Metadata(), path)
+            with_files_beside(Metadata(), path, Task.DETECTION)

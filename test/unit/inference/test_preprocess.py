@@ -9,6 +9,7 @@ import math
 import random
 
 import numpy as np
+from PIL import Image
 import pytest
 from swarm_testing.seeds import seeds
 
@@ -166,7 +167,7 @@ def random_case(dice: random.Random) -> tuple[Spec, Picture, int, int]:
     spec = spec_of(
         layout=dice.choice(list(Layout)),
         color=color,
-        resize=dice.choice(list(Resize)),
+        resize=dice.choice([Resize.NEAREST, Resize.BILINEAR]),
         fit=dice.choice(list(Fit)),
         crop=crop,
         scale=dice.choice([0.0, 0.0, 1.0, 0.01]),
@@ -210,6 +211,24 @@ def test_any_picture_becomes_what_the_slow_twin_says(seed):
         wanted = in_layout(spec, slow_twin(spec, one, height, width))
         tolerance = 2e-5 * max(1.0, float(np.abs(wanted).max()))
         assert np.abs(preprocessor.buffer - wanted).max() <= tolerance, f'seed {seed}: {spec}'
+
+
+@seeds(40)
+def test_antialiasing_agrees_with_pillow_in_every_encoding_and_layout(seed):
+    dice = random.Random(seed)
+    picture = Picture(dice, dice.choice(sorted(ENCODINGS)), 16, 24, dice.choice([0, 4]))
+    color, layout = dice.choice([Color.RGB, Color.BGR]), dice.choice([Layout.NCHW, Layout.NHWC])
+    spec = spec_of(
+        resize=Resize.BILINEAR_ANTIALIAS, color=color, layout=layout, crop=(0.25, 0, 1, 0.5)
+    )
+    preprocessor = ImagePreprocessor(spec, shape_for(spec, 3, 5), FLOAT32)
+    preprocessor.write(picture.view())
+    part = [[picture.channels_of(y, x, color) for x in range(6, 24)] for y in range(8)]
+    planes = np.array(part, np.float32).transpose(2, 0, 1) * np.float32(picture.auto_scale)
+    wanted = np.stack([Image.fromarray(p).resize((5, 3), Image.BILINEAR) for p in planes])
+    if layout is Layout.NHWC:
+        wanted = wanted.transpose(1, 2, 0)
+    np.testing.assert_allclose(preprocessor.buffer[0], wanted, atol=1.01 / 255)
 
 
 def test_the_random_cases_go_through_every_sampler_often():

@@ -34,6 +34,7 @@ GOOD = {'input': 'image', 'model': 'm.onnx', 'labels': ['a', 'b']}
         ({'crop': [0.5, 0.0, 0.5, 1.0]}, 'left must be below right'),
         ({'crop': [0.0, 0.0, 1.0, 1.5]}, 'all between 0 and 1'),
         ({'input': 'laser_scan', 'mean': [1.0, 2.0]}, 'mean has 2 values: give one'),
+        ({'classes': ['a']}, 'classes is for detectors'),
         ({'providers': []}, 'providers is empty'),
         ({'layout': 'chw'}, "layout is 'chw': choose one of 'nchw', 'nhwc', 'flat'"),
     ],
@@ -55,7 +56,7 @@ def test_parameters_become_a_spec():
 
 def test_every_field_is_a_parameter_with_the_same_default():
     for field in fields(Spec):
-        if field.name in ('input', 'model', 'labels', 'auto'):
+        if field.name in ('input', 'model', 'labels', 'crop_fraction', 'auto'):
             continue
         default = PARAMETERS[field.name].default
         if default == 'auto' != getattr(field.default, 'value', ''):
@@ -71,4 +72,4 @@ def test_every_field_is_a_parameter_with_the_same_default():
 def test_every_choice_of_a_parameter_is_one_of_its_enum():
     for name, enum in _ENUMS.items():
         choices = [choice for choice in PARAMETERS[name].choices if choice != 'auto']
-        assert choices == [member.value for member in enum if member.value != 'auto']
+        assert choices == [member.value for member in enum if member.value not in ('auto', 'none')]

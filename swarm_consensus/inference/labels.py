@@ -1,0 +1,127 @@
+"""Lists of labels: how files write them, duplicates, background classes, and selecting some."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+import difflib
+import json
+from pathlib import Path
+import re
+from typing import Any
+
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.protocols.typed_text import decoded, plain
+
+FILE_BYTES_MAX = 1_000_000
+# Label of a class number that the model does not use.
+UNUSED = 'N/A'
+_BACKGROUND = re.compile(r'_*(background|bg|no[ _-]?object)_*|n/a|\?\?\?', re.IGNORECASE)
+_SHOWN_MAX = 10
+
+
+def read_label_file(path: Path) -> list[str]:
+    """
+    Return the labels of a text file with one label per line, or of a `.json` file.
+
+    :raises ValueError: with what is wrong with the file.
+    """
+    if path.stat().st_size > FILE_BYTES_MAX:
+        raise ValueError(f'{path} has more than {FILE_BYTES_MAX} bytes, which is no list of labels')
+    try:
+        text = plain(decoded(path.read_bytes()))
+    except UnicodeDecodeError:
+        raise ValueError(f'{path} is no text in UTF-8; it must have one label a line') from None
+    if path.suffix == '.json':
+        return _json_labels(path, text)
+    labels = [line.strip() for line in text.rstrip().splitlines()]
+    if not labels:
+        raise ValueError(f'{path} is empty; it must have one label a line')
+    if '' in labels:
+        raise ValueError(f'line {labels.index("") + 1} of {path} is empty; each is a label')
+    return labels
+
+
+def _json_labels(path: Path, text: str) -> list[str]:
+    try:
+        content = json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise ValueError(f'{path} is invalid JSON: {error}') from None
+    labels = labels_of(content) or (config_labels(content) if isinstance(content, dict) else ())
+    if not labels:
+        raise ValueError(
+            f'{path} has no labels; expected a list, a mapping from 0, 1, ... to names, '
+            '`id2label` or `label_names`'
+        )
+    return list(labels)
+
+
+def config_labels(config: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the labels in a config.json of transformers or timm."""
+    return labels_of(config.get('id2label')) or labels_of(config.get('label_names'))
+
+
+def labels_of(names: Any) -> tuple[str, ...]:
+    """Return the labels of a list, or of a mapping from 0, 1, ... to names; () for other values."""
+    if isinstance(names, dict):
+        numbered = {str(number): name for number, name in names.items()}
+        wanted = [str(number) for number in range(len(numbered))]
+        names = [numbered[number] for number in wanted] if set(wanted) == set(numbered) else ()
+    if not isinstance(names, (list, tuple)):
+        return ()
+    # ImageNet's imagenet_class_index.json has pairs of WordNet id and name.
+    return tuple(str(name[-1] if isinstance(name, list) and name else name) for name in names)
+
+
+def distinct(labels: Sequence[str]) -> list[str]:
+    """Append the class number to each repeated label: ImageNet has `crane` and `crane (517)`."""
+    first: dict[str, int] = {}
+    return [
+        label if first.setdefault(label, number) == number else f'{label} ({number})'
+        for number, label in enumerate(labels)
+    ]
+
+
+def background_classes(labels: Sequence[str]) -> tuple[int, ...]:
+    """Return the classes of a detector whose label means that there is no object."""
+    return tuple(
+        number
+        for number, label in enumerate(labels)
+        # In other positions `none` is a real class, such as a head without a helmet.
+        if _BACKGROUND.fullmatch(label) or (number == 0 and label.lower() == 'none')
+    )
+
+
+def published_classes(labels: Sequence[str], wanted: Sequence[str]) -> list[int]:
+    """
+    Return the classes that a detector publishes.
+
+    :param wanted: the parameter `classes`; empty: all but the background.
+    :raises ModelError: a wanted name is not the label of an object class.
+    """
+    background = background_classes(labels)
+    objects = {n: label for n, label in enumerate(labels) if n not in background}
+    if not objects:
+        raise ModelError(f'all labels ({abridged(labels)}) mean background: name an object class')
+    for name in wanted:
+        if name not in objects.values():
+            raise ModelError(f'classes has {name!r}, {_why_not(name, labels, objects)}')
+    return [number for number, label in objects.items() if not wanted or label in wanted]
+
+
+def _why_not(name: str, labels: Sequence[str], objects: Mapping[int, str]) -> str:
+    if name in labels:
+        return 'which is a background class and is never published: remove it'
+    if name.isdecimal() and int(name) in objects:
+        return f'but takes labels, not class numbers; did you mean {objects[int(name)]!r}?'
+    by_lower = {label.lower(): label for label in objects.values()}
+    near = [label for label in by_lower if name.lower() in (label, *label.split())]
+    near += difflib.get_close_matches(name.lower(), by_lower, 1, 0.6)
+    if near:
+        return f'which is not a label of the model; did you mean {by_lower[near[0]]!r}?'
+    return f'which is not a label of the model; its labels are {abridged([*objects.values()])}'
+
+
+def abridged(labels: Sequence[str]) -> str:
+    """Return the first labels for people, and how many more there are."""
+    more = len(labels) - _SHOWN_MAX
+    return ', '.join(labels[:_SHOWN_MAX]) + (f' and {more} more' if more > 0 else '')

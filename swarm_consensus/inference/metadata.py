@@ -1,0 +1,178 @@
+"""The metadata that exporters write into an ONNX file: Ultralytics, LibreYOLO and RF-DETR."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Mapping
+from dataclasses import replace
+import json
+import math
+from typing import Any
+
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.labels import UNUSED, labels_of
+from swarm_consensus.inference.shapes import Sides
+from swarm_consensus.inference.spec import Activation, Color, Fit, OutputKind, Resize
+from swarm_consensus.protocols.values import value
+
+# What training tools call the task of networks that answer with turned boxes.
+TURNED_TASK = 'obb'
+RFDETR_KEY = 'rfdetr_inference'
+CLASSES_MAX = 100_000
+
+
+@value
+class PixelRange:
+    """
+    What becomes of pixels before a network sees them.
+
+    :param brightest: what the brightest is made.
+    :param mean: subtracted after that; empty: nothing.
+    :param std: divided by in the end; empty: by nothing.
+    """
+
+    brightest: float
+    mean: tuple[float, ...] = ()
+    std: tuple[float, ...] = ()
+
+    def __post_init__(self) -> None:
+        numbers = (self.brightest, *self.mean, *self.std)
+        if not all(map(math.isfinite, numbers)) or min((self.brightest, *self.std)) <= 0:
+            raise ValueError(f'invalid normalisation: {self}')
+
+
+IMAGENET = PixelRange(1.0, (0.485, 0.456, 0.406), (0.229, 0.224, 0.225))
+
+
+@value
+class Metadata:
+    """
+    What is recorded about a model; empty, 0 or None where nothing is.
+
+    :param labels: names of the classes, by their numbers.
+    :param height: of the picture that the network was exported for, in px, like `width`.
+    :param task: for which the network was trained.
+    :param network: name of it, or of its family, in lower case.
+    :param final: whether suppression is done in the network.
+    :param pads_corner: whether a picture lies in the upper left corner of the input.
+    :param cut_first: whether boxes end at the border of the picture before suppression.
+    :param multi_label: whether a box counts with each label above the threshold.
+    :param class_count: number of classes according to a file beside the model.
+    :param sides: how the input size follows the image, if the model leaves it free.
+    :param crop_fraction: see `Spec`; it goes with `fit`.
+    :param sources: names of the files beside the model that were read.
+    """
+
+    labels: tuple[str, ...] = ()
+    height: int = 0
+    width: int = 0
+    task: str = ''
+    network: str = ''
+    final: bool = False
+    pads_corner: bool = False
+    cut_first: bool = False
+    multi_label: bool = False
+    pixels: PixelRange | None = None
+    class_count: int = 0
+    sides: Sides | None = None
+    fit: Fit | None = None
+    crop_fraction: float = 1.0
+    resize: Resize | None = None
+    color: Color | None = None
+    activation: Activation | None = None
+    output_kind: OutputKind | None = None
+    sources: tuple[str, ...] = ()
+
+
+def read_metadata(properties: Mapping[str, str]) -> Metadata:
+    """
+    Read the properties of an ONNX file.
+
+    :raises ModelError: those of RF-DETR are invalid.
+    """
+    if RFDETR_KEY in properties:
+        try:
+            return _from_rfdetr(_read(properties[RFDETR_KEY]))
+        except (ArithmeticError, AttributeError, TypeError, ValueError) as error:
+            raise ModelError(
+                f'its metadata {RFDETR_KEY} is invalid ({error}): export the model again'
+            ) from error
+    metadata = _from_yolo(properties)
+    if metadata.task == 'classify' and 'model_family' not in properties:
+        # Ultralytics crops the centre, and exports its classifiers with the softmax.
+        metadata = replace(
+            metadata,
+            fit=Fit.CROP,
+            resize=Resize.BILINEAR_ANTIALIAS,
+            output_kind=OutputKind.PROBABILITIES,
+        )
+    return metadata
+
+
+def _from_rfdetr(about: Mapping[str, Any]) -> Metadata:
+    names = {int(number): str(name) for number, name in about.get('class_id_to_name', {}).items()}
+    names = names or dict(enumerate(labels_of(about.get('class_names'))))
+    # COCO's class numbers have gaps, and a model can have more classes than names.
+    count = max(max(names) + 1, int(about.get('num_classes', 0))) if names else 0
+    if count > CLASSES_MAX:
+        raise ValueError(f'{count} classes')
+    mean = tuple(map(float, about.get('means', IMAGENET.mean)))
+    std = tuple(map(float, about.get('stds', IMAGENET.std)))
+    _, _, height, width = map(int, about.get('input_shape', (0, 0, 0, 0)))
+    return Metadata(
+        labels=tuple(names.get(number, UNUSED) for number in range(count)),
+        height=height,
+        width=width,
+        pixels=PixelRange(255 * float(about.get('pixel_scale', 1 / 255)), mean, std),
+        resize=Resize.BILINEAR_ANTIALIAS if about.get('resize_antialias') else None,
+        activation=Activation.SIGMOID,
+    )
+
+
+def _from_yolo(properties: Mapping[str, str]) -> Metadata:
+    height, width = _size(properties)
+    options = _read(properties.get('args', ''))
+    suppressed = isinstance(options, dict) and bool(options.get('nms'))
+    family = properties.get('model_family', '')
+    return Metadata(
+        labels=labels_of(_read(properties.get('names', ''))),
+        height=height,
+        width=width,
+        task=properties.get('task', ''),
+        network=(family or properties.get('description', '')).lower(),
+        final=suppressed or _says_yes(properties, 'end2end') or _says_yes(properties, 'nms'),
+        # Only LibreYOLO names families.
+        cut_first=bool(family),
+        multi_label=family.startswith('yolo9'),
+        activation=Activation.SIGMOID if family.startswith('rfdetr') else None,
+        # It pads in the corner, but for YOLO-NAS, and where a newer release says otherwise.
+        pads_corner=bool(family)
+        and family != 'yolonas'
+        and properties.get('letterbox_pad', '') != 'center',
+    )
+
+
+def _size(properties: Mapping[str, str]) -> tuple[int, int]:
+    both = _read(properties.get('imgsz', ''))
+    sides = both if isinstance(both, list) else [both, both]
+    if 'imgsz_h' in properties:
+        sides = [_read(properties.get(key, '')) for key in ('imgsz_h', 'imgsz_w')]
+    if len(sides) != 2 or any(type(side) is not int for side in sides):
+        return 0, 0
+    return sides[0], sides[1]
+
+
+def _says_yes(properties: Mapping[str, str], key: str) -> bool:
+    return properties.get(key, '').lower() == 'true'
+
+
+def _read(text: str) -> Any:
+    """Return a value written in JSON or as Python writes it; None where it is neither."""
+    try:
+        return json.loads(text)
+    except (ValueError, RecursionError):
+        pass
+    try:
+        return ast.literal_eval(text)
+    except (ValueError, SyntaxError, RecursionError, MemoryError, TypeError):
+        return None
