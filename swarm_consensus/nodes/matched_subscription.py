@@ -33,6 +33,8 @@ class MatchedSubscription:
     :param kinds: types of messages that will do.
     :param take: called with the type, and the bytes of each message.
     :param problems: is told of a publisher of another type.
+    :ivar name: of the topic, resolved.
+    :ivar is_silent: whether no message has come yet.
     """
 
     def __init__(
@@ -47,7 +49,8 @@ class MatchedSubscription:
     ) -> None:
         self._node = node
         self._topic = topic
-        self._name = node.resolve_topic_name(topic)
+        self.name: str = node.resolve_topic_name(topic)
+        self.is_silent = True
         self._kinds = {type_name(kind): kind for kind in kinds}
         self._take = take
         self._problems = problems
@@ -66,7 +69,7 @@ class MatchedSubscription:
         if not fitting:
             if found:
                 text = (
-                    f'{self._name} is published as {found[0].topic_type}, but '
+                    f'{self.name} is published as {found[0].topic_type}, but '
                     f'{" or ".join(self._kinds)} is needed'
                 )
                 self._problems.add(PerceptionError('bad_topic', text))
@@ -85,7 +88,7 @@ class MatchedSubscription:
             self._subscription = self._node.create_subscription(
                 kind,
                 self._topic,
-                lambda data: self._take(kind, data),
+                lambda data: self._receive(kind, data),
                 qos,
                 callback_group=self._group,
                 event_callbacks=NO_EVENTS,
@@ -94,10 +97,14 @@ class MatchedSubscription:
         except rclpy_implementation.RCLError as error:
             # Fast DDS has one type for a topic, and EventsExecutor holds the subscription to the
             # old one until its next turn. The next look tries again.
-            text = f'{self._name} cannot be taken as {name} yet: {error}'
+            text = f'{self.name} cannot be taken as {name} yet: {error}'
             self._problems.add(PerceptionError('bad_topic', text))
             return
         self._terms = terms
+
+    def _receive(self, kind: type, data: bytes) -> None:
+        self.is_silent = False
+        self._take(kind, data)
 
     def destroy(self) -> None:
         """Unsubscribe."""

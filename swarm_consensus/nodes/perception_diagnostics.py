@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 import time
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
@@ -42,11 +42,15 @@ class PerceptionDiagnostics:
         # When a reason of each counter was last logged.
         self._said: dict[str, float] = {}
 
-    def report(self, used: int, values: Mapping[str, object]) -> DiagnosticArray:
+    def report(
+        self, used: int, values: Mapping[str, object], silent: Sequence[str] = (), warning: str = ''
+    ) -> DiagnosticArray:
         """
         Return the message to publish, and log what is new in it.
 
         :param used: how many detections could be used so far.
+        :param silent: resolved names of the topics on which no message has come yet.
+        :param warning: a lasting reason to doubt the results.
         """
         newly_used, self._used = used - self._used, used
         refused, reasons = self._new(self._detections)
@@ -62,7 +66,14 @@ class PerceptionDiagnostics:
         elif unseen and not newly_used:
             reasons = why_unseen
             level, text = DiagnosticStatus.WARN, f'no detection has a place: {_first(reasons)}'
-        self._say({**reasons, **others})
+        elif warning:
+            level, text = DiagnosticStatus.WARN, warning
+        elif silent:
+            # No warning: a robot may have no detector, and boxes that lack data are errors above.
+            text += f'; nothing came on {", ".join(silent)}'
+        self._say({**reasons, **others, **({'warning': warning} if warning else {})})
+        if silent:
+            values = {**values, 'nothing came on': ', '.join(silent)}
         counts = {
             f'not used: {counter}': f'{count}; {problems.reasons[counter]}'
             for problems in (self._detections, self._others, self._unseen)

@@ -86,17 +86,20 @@ class TrackTopics(NodePart):
         self._diagnostics = PerceptionDiagnostics(
             self._node, context.config.robot, 'tracks', self._tracking.problems, self._problems
         )
-        feed_transforms(
+        self._transform_feed = feed_transforms(
             self._tracking.transforms,
             self._listen,
             self._problems,
             self._on_transforms,
             self._is_own,
+            self._node.resolve_topic_name,
         )
+        self._has_detections = False
         self._listen(Detection3DArray, 'detections_3d', self._on_detections, DETECTIONS)
         self._matched: list[MatchedSubscription] = []
         for topic in values['tracks_camera_info']:
             self._match(topic, (CameraInfo,), camera_taker(self._on_camera, self._problems))
+        self._cameras = tuple(self._matched)
         self._pose_topic = values['tracks_pose']
         if self._pose_topic:
             self._match(self._pose_topic, (PoseWithCovarianceStamped, Odometry), self._on_pose)
@@ -146,6 +149,7 @@ class TrackTopics(NodePart):
             self._problems.add(error)
 
     def _on_detections(self, data: bytes) -> None:
+        self._has_detections = True
         if self._driver is None:
             return
         try:
@@ -184,6 +188,9 @@ class TrackTopics(NodePart):
         self._step()
         tracking = self._tracking
         own_pose = self._pose_topic if tracking.pose.is_given(tracking.frame) else 'assumed'
+        silent = [each.name for each in self._cameras if each.is_silent]
+        if not self._has_detections:
+            silent.insert(0, self._node.resolve_topic_name('detections_3d'))
         self._diagnostics_topic.publish(
             self._diagnostics.report(
                 tracking.taken,
@@ -192,7 +199,9 @@ class TrackTopics(NodePart):
                     'things': len(tracking),
                     'detections used': tracking.taken,
                     'own pose': own_pose,
+                    'transforms': self._node.resolve_topic_name(self._transform_feed.topic),
                     **self._state(),
                 },
+                silent,
             )
         )

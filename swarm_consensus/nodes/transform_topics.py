@@ -1,8 +1,15 @@
-"""Where frames are, from /tf and /tf_static into a buffer of our own."""
+"""
+Feeds a transform buffer from /tf and /tf_static, and from `tf` and `tf_static` of the robot.
+
+Nav2 publishes the transforms of each robot in its namespace, with the same frame names for all
+robots. A frame on these topics takes precedence. If /tf has a moving frame of the same name too, it
+describes another robot, and is ignored from then on.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
@@ -27,38 +34,109 @@ STATIC = QoSProfile(
 Subscribe = Callable[[type, str, Callable[[bytes], None], QoSProfile], Any]
 
 
+class TransformFeed:
+    """
+    Puts the transforms of messages into a buffer; see `feed_transforms`.
+
+    :ivar topics: those for moving frames: /tf, and then the robot's own if that is another one.
+    :ivar topic: the one of them on which the robot publishes its moving frames.
+    """
+
+    def __init__(
+        self,
+        buffer: TransformBuffer,
+        problems: Problems,
+        came: Callable[[set[str]], object],
+        is_own: Callable[[Step], bool],
+        topics: tuple[str, ...],
+    ) -> None:
+        self._buffer = buffer
+        self._problems = problems
+        self._came = came
+        self._is_own = is_own
+        self.topics = topics
+        self.topic = TF
+        self._namespaced: set[str] = set()
+        self._ignores_global = False
+
+    def take(self, topic: str, static: bool, data: bytes) -> None:
+        """Take a message of a topic."""
+        is_global = topic in (TF, TF_STATIC)
+        if topic == TF and self._ignores_global:
+            return
+        try:
+            steps = [step for step in steps_from_serialized(data) if not self._is_own(step)]
+        except PerceptionError as error:
+            self._problems.add(error)
+            return
+        frames = {step.child.lstrip('/') for step in steps}
+        if not is_global:
+            if new := frames - self._namespaced:
+                self._buffer.forget(lambda frame, _: frame in new)
+            if steps and not static:
+                self.topic = topic
+        elif not frames.isdisjoint(self._namespaced):
+            if not static and self.topic != TF:
+                self._ignores_global = True
+                self._buffer.forget(lambda frame, fixed: not (fixed or frame in self._namespaced))
+                return
+            steps = [step for step in steps if step.child.lstrip('/') not in self._namespaced]
+        # A message that rearranges the tree may form a circle until its last transform is in.
+        for step in [step for step in steps if self._add(step, static, is_global)]:
+            if error := self._add(step, static, is_global):
+                self._problems.add(error)
+        self._came(frames)
+
+    def _add(self, step: Step, static: bool, is_global: bool) -> PerceptionError | None:
+        """Put a transform into the buffer; returns why it does not fit."""
+        try:
+            replaces = self._buffer.add(
+                step.parent, step.child, step.stamp_ns, step.translation, step.rotation, static
+            )
+        except PerceptionError as error:
+            return error
+        if not is_global:
+            self._namespaced.add(step.child.lstrip('/'))
+        if replaces:
+            text = (
+                f'{step.parent} -> {step.child} replaces a different static transform of '
+                f'{step.child} on {self._buffer.topics}: check that only one node publishes it'
+            )
+            self._problems.add(PerceptionError('replaced_transform', text))
+        return None
+
+
 def feed_transforms(
     buffer: TransformBuffer,
     subscribe: Subscribe,
     problems: Problems,
     came: Callable[[set[str]], object],
     is_own: Callable[[Step], bool] = lambda step: False,
-) -> None:
+    resolve: Callable[[str], str] | None = None,
+) -> TransformFeed:
     """
     Keep a buffer up to date.
 
-    :param problems: transforms that are none, or do not fit the tree.
+    :param problems: transforms that are invalid, or do not fit the tree.
     :param came: called after each message, with the frames that it had transforms of.
     :param is_own: whether this node has published a transform; such are left out.
+    :param resolve: `resolve_topic_name` of a node in the namespace of a robot; None: there is none.
     """
     from tf2_msgs.msg import TFMessage
 
-    def take(data: bytes, static: bool) -> None:
-        try:
-            steps = steps_from_serialized(data)
-        except PerceptionError as error:
-            problems.add(error)
-            return
-        for step in steps:
-            if is_own(step):
-                continue
-            try:
-                buffer.add(
-                    step.parent, step.child, step.stamp_ns, step.translation, step.rotation, static
-                )
-            except PerceptionError as error:
-                problems.add(error)
-        came({step.child.lstrip('/') for step in steps})
+    moving, static = _topics(TF, resolve), _topics(TF_STATIC, resolve)
+    names = [topic if resolve is None else resolve(topic) for topic in (*moving, *static)]
+    buffer.topics = f'{", ".join(names[:-1])} and {names[-1]}'
+    feed = TransformFeed(buffer, problems, came, is_own, moving)
+    for topic in static:
+        subscribe(TFMessage, topic, partial(feed.take, topic, True), STATIC)
+    for topic in moving:
+        subscribe(TFMessage, topic, partial(feed.take, topic, False), MOVING)
+    return feed
 
-    subscribe(TFMessage, TF_STATIC, lambda data: take(data, True), STATIC)
-    subscribe(TFMessage, TF, lambda data: take(data, False), MOVING)
+
+def _topics(name: str, resolve: Callable[[str], str] | None) -> tuple[str, ...]:
+    """Return a global topic, and the one in the namespace unless the global one is remapped."""
+    if resolve is None or resolve(name) != name:
+        return (name,)
+    return tuple(dict.fromkeys((name, resolve(name.lstrip('/')))))

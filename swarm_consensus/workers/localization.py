@@ -71,7 +71,9 @@ class Localization:
                 )
             )
 
-        feed_transforms(self._buffer, subscribe, self._problems, lambda frames: None)
+        feed_transforms(
+            self._buffer, subscribe, self._problems, lambda _: None, resolve=node.resolve_topic_name
+        )
 
     def find(self) -> Located | str:
         """Return where the robot is, or why that is not known."""

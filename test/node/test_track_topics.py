@@ -37,10 +37,10 @@ def step(parent: str, child: str, x: float, *, optical: bool = False) -> Transfo
 class Driver:
     """A camera with a detector of its own on a robot that stands at x = 1 m in its map."""
 
-    def __init__(self, probe: NodeProbe) -> None:
+    def __init__(self, probe: NodeProbe, tf: str = '/tf') -> None:
         self.probe = probe
-        self.tf = probe.publisher(TFMessage, '/tf')
-        self.tf_static = probe.publisher(TFMessage, '/tf_static', LATCHED)
+        self.tf = probe.publisher(TFMessage, tf)
+        self.tf_static = probe.publisher(TFMessage, f'{tf}_static', LATCHED)
         self.info = probe.publisher(CameraInfo, 'camera/camera_info', qos_profile_sensor_data)
         self.detections = probe.publisher(
             Detection3DArray, 'detections_3d', qos_profile_sensor_data
@@ -156,6 +156,46 @@ def test_what_cannot_be_used_is_said_with_its_reason(probe: NodeProbe) -> None:
     assert status.name == 'robot_1/host: tracks'
     assert 'nothing was heard of nowhere' in status.message
     assert int(values(driver)['not used: no_transform'].partition(';')[0]) >= 1
+    host.end()
+
+
+def another_robot(probe: NodeProbe) -> None:
+    """Publish a robot with the same frame names on /tf, 5 m from the first."""
+    tf = probe.publisher(TFMessage, '/tf')
+    probe.wait_for_subscriber(tf)
+
+    def publish() -> None:
+        steps = [step('map', 'robot_1/odom', 1.0), step('robot_1/odom', 'robot_1/base_link', 5.0)]
+        for each in steps:
+            each.header.stamp = probe.node.get_clock().now().to_msg()
+        tf.publish(TFMessage(transforms=steps))
+
+    probe.node.create_timer(0.04, publish)
+
+
+def test_two_robots_with_the_same_frames_on_one_topic_are_an_error(probe: NodeProbe) -> None:
+    host, driver = PartHost(probe, track_topics, tracks=True), Driver(probe)
+    another_robot(probe)
+
+    def error() -> Any:
+        driver.see(2.0)
+        status = driver.diagnostics and driver.diagnostics[-1].status[0]
+        is_error = status and status.level == DiagnosticStatus.ERROR
+        return is_error and 'contradict' in status.message and status.message
+
+    assert 'robot_1/odom -> robot_1/base_link jumps back and forth by 5.00' in probe.wait_for(error)
+    host.end()
+
+
+def test_the_transforms_in_the_namespace_of_the_robot_take_precedence(probe: NodeProbe) -> None:
+    host, driver = PartHost(probe, track_topics, tracks=True), Driver(probe, 'tf')
+    another_robot(probe)
+    probe.wait_for(lambda: driver.move() or values(driver).get('transforms') == '/robot_1/tf')
+    assert values(driver)['nothing came on'] == '/robot_1/detections_3d'
+    for _ in range(5):
+        driver.see(2.0)
+    (cup,) = driver.see_until(2.0, things=1).detections
+    assert cup.bbox.center.position.x == pytest.approx(3.0, abs=1e-3)
     host.end()
 
 

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import math
+
 import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation, Slerp
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.perception.errors import PerceptionError
-from swarm_consensus.perception.transforms import FRAMES_MAX, NoTransformError, TransformBuffer
+from swarm_consensus.perception.transforms import (
+    FRAMES_MAX,
+    SAMPLES_MAX,
+    NoTransformError,
+    TransformBuffer,
+)
 
 S = 1_000_000_000
 STILL = (0.0, 0.0, 0.0, 1.0)
@@ -87,13 +94,13 @@ def test_static_frames_are_valid_at_all_times(robot):
         (
             12.8,
             'no transform from camera to map at 12.800: the newest of odom -> base_link is 0.8 s '
-            'older',
+            'older, on /tf and /tf_static',
             True,
         ),
         (
             9.5,
             'no transform from camera to map at 9.500: the oldest of odom -> base_link is 0.5 s '
-            'newer',
+            'newer, on /tf and /tf_static',
             False,
         ),
     ],
@@ -119,21 +126,111 @@ def test_missing_frames_are_named(robot):
         robot.lookup('map', 'lidar', 11 * S)
 
 
-def test_a_frame_with_two_parents_is_refused_and_both_are_named(robot):
-    with pytest.raises(PerceptionError, match='camera has two parents, base_link and mast'):
-        robot.add('mast', 'camera', 0, ahead(1), STILL, static=True)
-    with pytest.raises(PerceptionError, match='base_link has two parents, odom and map'):
-        robot.add('map', 'base_link', 12 * S, ahead(1), STILL)
-    assert robot.lookup('odom', 'base_link', 12 * S).translation[0] == pytest.approx(2)
+def test_a_static_frame_follows_its_new_parent(robot):
+    assert not robot.add('base_link', 'mast', 0, ahead(0.5), STILL, static=True)
+    assert robot.add('mast', 'camera', 0, ahead(0.2), STILL, static=True)
+    assert robot.lookup('base_link', 'camera', 99 * S).translation[0] == pytest.approx(0.7)
+    assert not robot.add('mast', 'camera', 0, ahead(0.2), STILL, static=True)
 
 
-def test_a_frame_that_was_let_go_may_have_another_parent():
+def test_a_moving_frame_has_the_parent_that_it_had_at_the_time():
     buffer = TransformBuffer()
-    buffer.add('shelf', 'pallet', 10 * S, ahead(1), STILL)
-    with pytest.raises(PerceptionError, match='two parents'):
-        buffer.add('fork', 'pallet', 12 * S, ahead(2), STILL)
-    buffer.add('fork', 'pallet', 21 * S, ahead(2), STILL)
-    assert buffer.lookup('fork', 'pallet', 21 * S).translation[0] == 2
+    for tenth in range(20):
+        parent, x = ('shelf', 1) if tenth < 10 else ('fork', 2)
+        buffer.add(parent, 'pallet', tenth * S // 10, ahead(x), STILL)
+        assert buffer.lookup(parent, 'pallet', tenth * S // 10).translation[0] == x
+    assert buffer.above('pallet') == ['pallet', 'fork']
+    # Between the two parents, tf2 takes the earlier sample.
+    assert buffer.lookup('shelf', 'pallet', 95 * S // 100).translation[0] == 1
+    with pytest.raises(NoTransformError, match='two trees, below shelf and fork'):
+        buffer.lookup('fork', 'pallet', S // 2)
+
+
+def test_a_tree_that_was_inverted_answers_for_any_time():
+    buffer = TransformBuffer()
+    buffer.add('b', 'a', S, ahead(1), STILL)
+    buffer.add('c', 'a', 2 * S, ahead(1), STILL)
+    buffer.add('a', 'b', 2 * S, ahead(1), STILL)
+    with pytest.raises(NoTransformError):
+        buffer.lookup('c', 'b', S)
+
+
+def publish(*sources, seconds=4.0, start_s=0.0, buffer=None):
+    """Feed base_link from sources: period, latency, and parent, x and yaw as a function of time."""
+    buffer = buffer or TransformBuffer()
+    messages = [
+        (stamp + latency, stamp, *pose(stamp))
+        for period, latency, pose in sources
+        for stamp in np.arange(start_s, start_s + seconds, period)
+    ]
+    for _, stamp, parent, x, yaw in sorted(messages, key=lambda each: each[0]):
+        turn = (0.0, 0.0, math.sin(yaw / 2), math.cos(yaw / 2))
+        buffer.add(parent, 'base_link', round(stamp * S), ahead(x), turn)
+    return buffer
+
+
+OWN = (0.05, 0.0, lambda time: ('odom', 0.5 * time, 0.0))
+
+
+@pytest.mark.parametrize(
+    ('others', 'text'),
+    [
+        ([(0.053, 0.0, lambda time: ('odom', 5.0, 0.0))], 'odom -> base_link jumps'),
+        ([(0.05, 0.01, lambda time: ('odom', 5.0, 0.0))], 'jumps'),  # the same stamps
+        ([(1.01, 0.0, lambda time: ('odom', 5.0, 0.0))], 'jumps'),
+        ([(0.053, 0.3, lambda time: ('odom', 5.0, 0.0))], 'jumps'),
+        ([(0.053, 0.0, lambda time: ('odom', 0.5 * time, 1.0))], '57 degrees'),
+        ([(0.05, 0.001 * n, lambda time, n=n: ('odom', 3.0 * n, 0.0)) for n in (1, 2)], 'jumps'),
+        ([(0.053, 0.0, lambda time: ('map', 0.5 * time, 0.0))], 'two parents, map and odom'),
+    ],
+)
+def test_contradicting_transforms_are_refused_until_they_end(others, text):
+    buffer = publish(OWN, *others)
+    for stamp in np.arange(2.0, 3.5, 0.013):
+        with pytest.raises(PerceptionError, match=text) as caught:
+            buffer.lookup('odom', 'base_link', round(stamp * S))
+        assert caught.value.counter == 'conflicting_transforms'
+    publish(OWN, start_s=4.0, seconds=5.0, buffer=buffer)
+    assert buffer.lookup('odom', 'base_link', 8 * S).translation[0] == pytest.approx(4.0)
+    with pytest.raises(PerceptionError, match='contradict'):
+        buffer.lookup('odom', 'base_link', 3 * S)
+
+
+@pytest.mark.parametrize(
+    'sources',
+    [
+        [OWN, (0.053, 0.02, lambda time: ('odom', 0.5 * time + 0.05, 0.02))],
+        [(0.05, 0.0, lambda time: ('odom', 7.0 * (time // 1), 0.0))],
+        [(0.05, 0.0, lambda time: ('odom', 9.0 * (0.99 < time < 1.01), 0.0))],
+        [(0.1, 0.0, lambda time: ('odom', 30.0 * time, 0.0))],
+        [(0.1, 0.0, lambda time: ('odom', 0.0, 2.5 * time))],
+        [(0.02, 0.0, lambda time: ('odom', 0.0, 8.0 * time))],
+        [(0.05, 0.0, lambda time: ('odom', math.sin(3 * time), math.sin(4 * time)))],
+    ],
+    ids=['agreeing', 'corrections', 'outlier', 'fast', 'turning', 'spinning', 'swinging'],
+)
+def test_motion_and_corrections_are_no_contradiction(sources):
+    buffer = publish(*sources)
+    for stamp in np.arange(0.1, 3.8, 0.07):
+        assert buffer.lookup('odom', 'base_link', round(stamp * S))
+
+
+def test_a_noisy_localization_far_from_the_origin_of_odom_is_no_contradiction():
+    buffer = TransformBuffer()
+    for tenth in range(30):
+        yaw, stamp = 0.01 * (-1) ** tenth, tenth * S // 10
+        shift = (200 - 200 * math.cos(yaw), -200 * math.sin(yaw), 0.0)
+        buffer.add('map', 'odom', stamp, shift, (0.0, 0.0, math.sin(yaw / 2), math.cos(yaw / 2)))
+        buffer.add('odom', 'base_link', stamp, ahead(200), STILL)
+    assert np.allclose(buffer.lookup('map', 'base_link', 2 * S).translation, ahead(200))
+
+
+def test_a_fast_odometry_is_kept_for_30_seconds_in_bounded_memory():
+    buffer = publish((0.005, 0.0, lambda time: ('odom', math.sin(time), 0.0)), seconds=80.0)
+    assert len(buffer._links['base_link'].samples) <= SAMPLES_MAX
+    for stamp in np.arange(49.0, 79.9, 0.31):
+        found = buffer.lookup('odom', 'base_link', round(stamp * S))
+        assert found.translation[0] == pytest.approx(math.sin(stamp), abs=1e-3)
 
 
 def test_a_circle_is_refused_and_named(robot):

@@ -20,7 +20,7 @@ SECOND = 1_000_000_000
 
 class Frames:
     def __init__(self) -> None:
-        self._node = Mock()
+        self._node = Mock(resolve_topic_name=lambda name: '/' + name.lstrip('/'))
         self._localization = Localization(self._node, Mock(), 'r', 'map', '', 2 * SECOND)
         calls = self._node.create_subscription.call_args_list
         self._callbacks = {call.args[1]: call.args[2] for call in calls}
