@@ -26,8 +26,22 @@ def camera_info_topic(values: Mapping[str, Value]) -> str:
 
     :param values: parameters of the node, with or without those that have their defaults.
     """
-    picture = values.get('topic') or PICTURES[str(values.get('input', 'image'))]
-    return str(values.get('places_camera_info') or beside(str(picture), 'camera_info'))
+    return str(values.get('places_camera_info') or beside(_picture(values), 'camera_info'))
+
+
+def places_topic(values: Mapping[str, Value]) -> str:
+    """Return the topic of its depth images, scans or point clouds; '' if `places` needs none."""
+    defaults = {
+        'depth': beside(_picture(values), 'depth/image_raw'),
+        'scan': 'scan',
+        'cloud': 'points',
+    }
+    default = defaults.get(str(values.get('places')))
+    return str(values.get('places_topic') or default) if default else ''
+
+
+def _picture(values: Mapping[str, Value]) -> str:
+    return str(values.get('topic') or PICTURES[str(values.get('input', 'image'))])
 
 
 def is_rectified(picture: str) -> bool:

@@ -9,15 +9,15 @@ PLACE_PARAMETERS: tuple[Parameter, ...] = (
         'places',
         'none',
         'How to find the places of detected objects, which are published on `detections_3d`. '
-        '`depth`: by a depth picture; `scan`: by a laser scan; `ground`: the objects stand on the '
-        'ground; `size`: their heights are known.',
-        choices=('none', 'depth', 'scan', 'ground', 'size'),
+        '`depth`: by a depth image; `scan`: by a laser scan; `cloud`: by a point cloud; `ground`: '
+        'the objects stand on the ground; `size`: their heights are known.',
+        choices=('none', 'depth', 'scan', 'cloud', 'ground', 'size'),
     ),
     Parameter(
         'places_topic',
         '',
-        'Topic of the depth picture or scan. Empty: `depth/image_raw` beside the picture, or '
-        '`scan`.',
+        'Topic of the depth image (raw or `compressedDepth`), scan or point cloud. Empty: '
+        '`depth/image_raw` beside the picture, `scan` or `points`.',
     ),
     Parameter(
         'places_camera_info',
@@ -32,7 +32,7 @@ PLACE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'places_ground',
         0.0,
-        'Height of the ground in that frame.',
+        'Height of the ground in that frame; negative if the frame is above the floor.',
         'm',
         minimum=-100.0,
         maximum=100.0,
@@ -68,8 +68,8 @@ PLACE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'places_wait',
         0.5,
-        'How long detections wait for the depth picture, scan or transform that belongs to their '
-        'picture.',
+        'How long detections wait for the depth image, scan, cloud or transform that belongs to '
+        'their image.',
         's',
         minimum=0.0,
         maximum=10.0,

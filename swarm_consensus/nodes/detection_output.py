@@ -17,6 +17,7 @@ from vision_msgs.msg import Detection2DArray
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
 from swarm_consensus.inference.detection.drawing import draw
+from swarm_consensus.nodes.detector_status import RecentResults
 from swarm_consensus.nodes.inference_output import Arrival, Loaded
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.perception_messages import boxes_to_serialized
@@ -41,6 +42,7 @@ class DetectionOutput:
         self._thresholds: Thresholds | None = None
         self._detected = self._refused = self._refused_before = 0
         self._reason = ''
+        self._recent = RecentResults()
         overriding = QoSOverridingOptions.with_default_policies
         self._publisher = node.create_lifecycle_publisher(
             Detection2DArray, 'detections', QoSProfile(depth=DEPTH),
@@ -51,7 +53,9 @@ class DetectionOutput:
         )
 
     def prepare(self, arrival: Arrival) -> None:
-        """Do nothing: the result depends on the frame alone."""
+        """Have the depth and the transforms of this image kept while the model runs."""
+        if self._places is not None:
+            self._places.expect(arrival.frame_id, arrival.stamp_ns)
 
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """See InferenceOutput."""
@@ -90,6 +94,7 @@ class DetectionOutput:
         """
         stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
         names = [labels[number] for number in classes.tolist()]
+        self._recent.add(names, scores.tolist())
         self._publisher.publish(boxes_to_serialized(stamp_ns, frame_id, boxes, scores, names))
         if self._places is not None:
             self._places.locate(stamp, frame_id, boxes, scores, classes, labels)
@@ -107,6 +112,7 @@ class DetectionOutput:
             'detected': str(self._detected),
             'refused_boxes': str(self._refused),
             'refused_boxes_reason': self._reason,
+            **self._recent.values(),
         }
 
     def trouble(self) -> str:

@@ -8,6 +8,7 @@ found. That happens in the thread of the model; the rest in the executor.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 import math
 from typing import Any
 
@@ -19,14 +20,14 @@ from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
-from sensor_msgs.msg import CameraInfo, Image, LaserScan
+from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.composition.picture_topics import (
     PICTURES,
-    beside,
     camera_info_topic,
     is_rectified,
+    places_topic,
 )
 from swarm_consensus.nodes.camera_topic import camera_taker
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -39,6 +40,10 @@ from swarm_consensus.nodes.perception_messages import (
     header_from_serialized,
     scan_from_serialized,
     things_to_serialized,
+)
+from swarm_consensus.nodes.range_messages import (
+    cloud_from_serialized,
+    compressed_depth_from_serialized,
 )
 from swarm_consensus.nodes.transform_topics import feed_transforms
 from swarm_consensus.perception.errors import PerceptionError, Problems
@@ -55,8 +60,14 @@ from swarm_consensus.perception.rigid import quaternion
 
 DETECTIONS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 DIAGNOSTICS_DEPTH = 10
-DEPTH = 2  # of depth pictures and scans
+DEPTH = 2  # of the queue for measurements
 PERIOD_S = 1.0
+# The message types that each way takes, with their readers.
+READERS: dict[Way, dict[type, Callable[[bytes], Any]]] = {
+    Way.DEPTH: {Image: depth_from_serialized, CompressedImage: compressed_depth_from_serialized},
+    Way.SCAN: {LaserScan: scan_from_serialized},
+    Way.CLOUD: {PointCloud2: cloud_from_serialized},
+}
 
 
 def settings_from(values: Mapping[str, Any]) -> LocatingSettings:
@@ -101,7 +112,13 @@ class PlaceTopics:
     """
 
     def __init__(self, node: ManagedNode, robot: str, values: Mapping[str, Any]) -> None:
-        settings = settings_from(values)
+        topic, camera_topic = places_topic(values), camera_info_topic(values)
+        settings = replace(
+            settings_from(values),
+            topic=topic and node.resolve_topic_name(topic),
+            camera_topic=node.resolve_topic_name(camera_topic),
+        )
+        self._readers = READERS.get(settings.way, {})
         picture = values['topic'] or PICTURES[values['input']]
         self._node = node
         self._locating = Locating(settings)
@@ -125,18 +142,20 @@ class PlaceTopics:
         self._diagnostics = PerceptionDiagnostics(
             node, robot, 'places', locating.problems, self._problems, locating.unseen
         )
-        feed_transforms(locating.transforms, self._listen, self._problems, self._on_transforms)
+        self._transform_feed = feed_transforms(
+            locating.transforms,
+            self._listen,
+            self._problems,
+            self._on_transforms,
+            resolve=node.resolve_topic_name,
+        )
         self._match(
-            camera_info_topic(values),
-            CameraInfo,
+            camera_topic,
+            (CameraInfo,),
             camera_taker(self._on_camera, self._problems, is_rectified(picture)),
         )
-        if settings.way is Way.DEPTH:
-            topic = values['places_topic'] or beside(picture, 'depth/image_raw')
-            self._match(topic, Image, self._measure(depth_from_serialized))
-        elif settings.way is Way.SCAN:
-            topic = values['places_topic'] or 'scan'
-            self._match(topic, LaserScan, self._measure(scan_from_serialized))
+        if self._readers:
+            self._match(topic, tuple(self._readers), self._on_measurement)
         self._timer = node.create_timer(
             PERIOD_S,
             self._on_timer,
@@ -154,6 +173,10 @@ class PlaceTopics:
             self._node.destroy_subscription(subscription)
         self._node.destroy_lifecycle_publisher(self._publisher)
         self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
+
+    def expect(self, frame_id: str, stamp_ns: int) -> None:
+        """Keep the data that belongs to the image on which the model starts; for any thread."""
+        self._in_executor(lambda: self._locating.expect(frame_id, stamp_ns))
 
     def locate(
         self,
@@ -181,14 +204,20 @@ class PlaceTopics:
         )
 
         def add() -> None:
-            if self._destroyed:
-                return  # what the model found last, while the node was cleaned up
             self._locating.add(found, self._node.get_clock().now().nanoseconds)
             self._step()
 
+        self._in_executor(add)
+
+    def _in_executor(self, work: Callable[[], None]) -> None:
+        def run() -> None:
+            # The node may have been cleaned up since the model handed this over.
+            if not self._destroyed:
+                work()
+
         executor = self._node.executor
         if executor is not None:
-            self._tasks.create(executor, add)
+            self._tasks.create(executor, run)
 
     # -- in the executor --------------------------------------------------------------------------
 
@@ -201,32 +230,29 @@ class PlaceTopics:
             )
         )
 
-    def _match(self, topic: str, kind: type, take: Callable[[type, bytes], None]) -> None:
+    def _match(
+        self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
+    ) -> None:
         self._matched.append(
-            MatchedSubscription(
-                self._node, topic, (kind,), take, self._problems, self._group, DEPTH
-            )
+            MatchedSubscription(self._node, topic, kinds, take, self._problems, self._group, DEPTH)
         )
 
     def _on_camera(self, frame: str, camera: Any) -> None:
         self._locating.know_camera(frame, camera)
         self._try_again()
 
-    def _measure(self, read: Callable[[bytes], Any]) -> Callable[[type, bytes], None]:
-        """Return a callback that keeps depth pictures or scans, unread, until they are needed."""
-
-        def take(_: type, data: bytes) -> None:
-            if not self._publisher.is_activated:
-                return
-            try:
-                stamp_ns, frame = header_from_serialized(data)
-            except PerceptionError as error:
-                self._problems.add(error)
-                return
-            self._locating.measure(Measured(frame, stamp_ns, lambda: read(data)))
-            self._try_again()
-
-        return take
+    def _on_measurement(self, kind: type, data: bytes) -> None:
+        """Keep a depth image, scan or cloud; it is decoded only if an image needs it."""
+        if not self._publisher.is_activated:
+            return
+        try:
+            stamp_ns, frame = header_from_serialized(data)
+        except PerceptionError as error:
+            self._problems.add(error)
+            return
+        read = self._readers[kind]
+        self._locating.measure(Measured(frame, stamp_ns, lambda: read(data), len(data)))
+        self._try_again()
 
     def _on_transforms(self, frames: set[str]) -> None:
         if frames & self._locating.awaited:
@@ -243,10 +269,16 @@ class PlaceTopics:
     def _on_timer(self) -> None:
         for matched in self._matched:
             matched.look_for_publisher()
+        locating = self._locating
+        locating.collect()
         self._try_again()
-        taken = self._locating.taken
+        values = {
+            'detections used': locating.taken,
+            'transforms': self._node.resolve_topic_name(self._transform_feed.topic),
+        }
+        silent = [each.name for each in self._matched if each.is_silent]
         self._diagnostics_publisher.publish(
-            self._diagnostics.report(taken, {'detections used': taken})
+            self._diagnostics.report(locating.taken, values, silent, locating.warning)
         )
 
 

@@ -1,15 +1,17 @@
 """
-From boxes in the pictures of a robot to things with a place, by a depth camera, a lidar, the ground
+From boxes in the images of a robot to objects with a place, by a depth camera, a lidar, the ground
 or their size.
 
-Boxes wait here for what belongs to their picture and is still on its way, for a bounded time. What
-cannot be located is counted with its reason.
+The transforms and the measurement of an image are collected while the detector runs, so it may take
+any time. Boxes wait here for data that is still on its way, for a bounded time. What cannot be
+located is counted with its reason.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import field, replace
+from contextlib import suppress
+from dataclasses import dataclass, field
 from enum import Enum
 import math
 
@@ -22,6 +24,7 @@ from swarm_consensus.perception.places import (
     Answer,
     Noise,
     Place,
+    from_cloud,
     from_depth,
     from_ground,
     from_scan,
@@ -44,9 +47,10 @@ SECOND = 1_000_000_000
 WAITING_MAX = 50
 # How far the stamps of a picture and of its depth or scan may be apart.
 APART_MAX_NS = SECOND // 10
-# Depth pictures and scans that are kept, for pictures whose boxes come late.
-KEPT_MAX = 60
-KEPT_NS = 2 * SECOND
+# Limits of the measurements that are kept for images that have not reached the detector yet.
+KEPT_MAX, KEPT_BYTES_MAX = 300, 128 * 2**20
+# A stamp so far behind the previous one: a simulation or a recording restarted.
+RESTART_NS = 2 * SECOND
 # Two cameras that are no further apart see the same pixels.
 SAME_PLACE_M = 0.002
 
@@ -56,12 +60,17 @@ class Way(Enum):
 
     DEPTH = 'depth'
     SCAN = 'scan'
+    CLOUD = 'cloud'
     GROUND = 'ground'
     SIZE = 'size'
 
 
 # How it is counted and called if nothing was measured at the time of a picture.
-MISSING = {Way.DEPTH: ('no_depth_picture', 'depth picture'), Way.SCAN: ('no_scan', 'scan')}
+MISSING = {
+    Way.DEPTH: ('no_depth_picture', 'depth image'),
+    Way.SCAN: ('no_scan', 'scan'),
+    Way.CLOUD: ('no_cloud', 'point cloud'),
+}
 
 
 @value
@@ -84,15 +93,17 @@ class Boxes:
 @value
 class Measured:
     """
-    A depth picture or a scan.
+    A depth image, scan or point cloud.
 
-    :param read: returns a DepthPicture, or the points of a scan in its frame, shape (n, 3); raises
-        PerceptionError. Only what is needed is read.
+    :param read: returns a DepthPicture, or points in `frame`, shape (n, 3); raises PerceptionError.
+        Only what is needed is read.
+    :param size: of the message, in bytes.
     """
 
     frame: str
     stamp_ns: int
     read: Callable[[], DepthPicture | Floats]
+    size: int = 0
 
 
 @value
@@ -105,6 +116,7 @@ class LocatingSettings:
     :param heights: of things in m, by label, for Way.SIZE.
     :param rounded: labels of things that touch the ground under their middle, for Way.GROUND.
     :param wait_s: how long boxes wait for depth, scan or transform.
+    :param topic: of the measurements, for error messages; `camera_topic` that of the calibration.
     """
 
     way: Way
@@ -114,6 +126,8 @@ class LocatingSettings:
     rounded: frozenset[str] = frozenset()
     noise: Noise = field(default_factory=Noise)
     wait_s: float = 0.5
+    topic: str = 'places_topic'
+    camera_topic: str = 'camera_info'
 
 
 @value
@@ -136,9 +150,27 @@ class _MayComeError(PerceptionError):
     """Something is missing that may still be on its way."""
 
 
-@value
+@dataclass(slots=True)
+class _Context:
+    """
+    The data that belongs to one image, filled in as it arrives.
+
+    :param level: the frame of the robot in which `view` is.
+    :param to_level: takes the points of a scan or cloud into that frame.
+    """
+
+    frame: str
+    stamp_ns: int
+    level: str = ''
+    view: CameraView | None = None
+    measured: Measured | None = None
+    to_level: Transform | None = None
+
+
+@dataclass(slots=True)
 class _Waiting:
     boxes: Boxes
+    context: _Context
     since_ns: int
     awaited: frozenset[str] = frozenset()
 
@@ -151,6 +183,7 @@ class Locating:
     :ivar problems: boxes and pictures that are no good input.
     :ivar unseen: things whose distance nothing tells, as happens all the time.
     :ivar taken: how many things could be located.
+    :ivar warning: an assumption that the places depend on, and that the user should confirm.
     """
 
     def __init__(self, settings: LocatingSettings) -> None:
@@ -158,9 +191,11 @@ class Locating:
         self._waiting: list[_Waiting] = []
         self._cameras: dict[str, Camera] = {}
         self._measured: list[Measured] = []
+        self._expected: _Context | None = None
         self.transforms = TransformBuffer()
         self.problems, self.unseen = Problems(), Problems()
         self.taken = 0
+        self.warning = ''
 
     @property
     def waits(self) -> bool:
@@ -177,14 +212,29 @@ class Locating:
         self._cameras[frame.lstrip('/')] = camera
 
     def measure(self, measured: Measured) -> None:
-        """Take a depth picture or a scan."""
+        """Take a depth image, scan or point cloud."""
         kept = self._measured
-        if kept and measured.stamp_ns < kept[-1].stamp_ns - KEPT_NS:
-            kept.clear()  # a simulation or a recording began anew
+        if kept and measured.stamp_ns < kept[-1].stamp_ns - RESTART_NS:
+            kept.clear()
         kept.append(measured)
-        if len(kept) > KEPT_MAX:
-            kept.pop(0)
-        self._drop_before(measured.stamp_ns - KEPT_NS)
+        self.collect()
+        size = sum(each.size for each in kept)
+        # Two are needed to choose the nearer one, however large they are.
+        while len(kept) > KEPT_MAX or (size > KEPT_BYTES_MAX and len(kept) > 2):
+            size -= kept.pop(0).size
+
+    def expect(self, frame: str, stamp_ns: int) -> None:
+        """Keep the data that belongs to the image on which the detector starts."""
+        self._expected = _Context(frame.lstrip('/'), stamp_ns)
+        self.collect()
+
+    def collect(self) -> None:
+        """Set aside the data that has arrived for that image; to be called now and then."""
+        if self._expected is not None:
+            # `step` tries again when the boxes have come, and reports the error then.
+            with suppress(PerceptionError):
+                self._find_view(self._expected)
+                self._find_measured(self._expected, patient=True)
 
     def _drop_before(self, stamp_ns: int) -> None:
         while self._measured and self._measured[0].stamp_ns < stamp_ns:
@@ -192,11 +242,17 @@ class Locating:
 
     def add(self, boxes: Boxes, now_ns: int) -> None:
         """Take what was found in a picture; `step` locates it."""
+        context = self._expected
+        image = (boxes.frame.lstrip('/'), boxes.stamp_ns)
+        if context is not None and (context.frame, context.stamp_ns) == image:
+            self._expected = None
+        else:
+            context = _Context(*image)
         if len(self._waiting) >= WAITING_MAX:
             text = f'{WAITING_MAX} pictures wait for depth or transforms already'
             self.problems.add(PerceptionError('too_many', text), max(len(boxes.corners), 1))
         else:
-            self._waiting.append(_Waiting(boxes, now_ns))
+            self._waiting.append(_Waiting(boxes, context, now_ns))
 
     def step(self, now_ns: int) -> list[Located]:
         """Return what could be located since the last call, a picture without things too."""
@@ -206,11 +262,12 @@ class Locating:
             waited_s = (now_ns - each.since_ns) / SECOND
             patient = 0.0 <= waited_s < self._settings.wait_s
             try:
-                found.append(self._locate(each.boxes, patient))
+                found.append(self._locate(each.boxes, each.context, patient))
             except PerceptionError as error:
                 awaited = error.awaited if isinstance(error, NoTransformError) else frozenset()
                 if patient and (awaited or isinstance(error, _MayComeError)):
-                    self._waiting.append(replace(each, awaited=awaited))
+                    each.awaited = awaited
+                    self._waiting.append(each)
                 else:
                     self.problems.add(error, max(len(each.boxes.corners), 1))
         if waiting:
@@ -219,22 +276,13 @@ class Locating:
             self._drop_before(oldest_ns - APART_MAX_NS)
         return found
 
-    def _locate(self, boxes: Boxes, patient: bool) -> Located:
-        sensor = boxes.frame.lstrip('/')
-        camera = self._cameras.get(sensor)
-        if camera is None:
-            known = ', '.join(self._cameras) or 'none'
-            raise _MayComeError(
-                'no_camera_info',
-                f'no camera_info of {sensor or "a picture without a frame_id"} came, only of: '
-                f'{known}',
-            )
-        level = self._level_frame(sensor)
-        view = CameraView(camera, self.transforms.lookup(level, sensor, boxes.stamp_ns))
+    def _locate(self, boxes: Boxes, context: _Context, patient: bool) -> Located:
+        view = self._find_view(context)
         up = view.pose.rotation.T
         places, scores, labels = [], [], []
         if len(boxes.corners):
-            answers = self._answers(boxes, view, level, patient)
+            self._find_measured(context, patient)
+            answers = self._answers(boxes, view, context)
             for answer, score, label in zip(answers, boxes.scores, boxes.labels, strict=True):
                 if isinstance(answer, PerceptionError):
                     bad = answer.counter.startswith('bad_')
@@ -247,9 +295,7 @@ class Locating:
         self.taken += len(places)
         return Located(boxes.frame, boxes.stamp_ns, places, scores, labels, up)
 
-    def _answers(
-        self, boxes: Boxes, view: CameraView, level: str, patient: bool
-    ) -> list[Answer]:
+    def _answers(self, boxes: Boxes, view: CameraView, context: _Context) -> list[Answer]:
         settings = self._settings
         corners, noise = boxes.corners, settings.noise
         if settings.way is Way.GROUND:
@@ -258,26 +304,51 @@ class Locating:
         if settings.way is Way.SIZE:
             heights = [settings.heights.get(label, math.nan) for label in boxes.labels]
             return from_size(view, corners, heights, noise)
-        measured = self._nearest(boxes.stamp_ns, patient)
-        if settings.way is Way.SCAN:
-            points = measured.read()
-            assert isinstance(points, np.ndarray)
-            there = self._then(level, boxes, measured)
-            return from_scan(view, corners, there.apply(points), noise)
-        self._check_registered(boxes, measured)
-        picture = measured.read()
-        assert isinstance(picture, DepthPicture)
-        return from_depth(view, corners, picture, noise)
+        assert context.measured is not None
+        data = context.measured.read()
+        if isinstance(data, DepthPicture):
+            return from_depth(view, corners, data, noise)
+        assert context.to_level is not None
+        locate = from_scan if settings.way is Way.SCAN else from_cloud
+        return locate(view, corners, context.to_level.apply(data), noise)
+
+    def _find_view(self, context: _Context) -> CameraView:
+        """Fill in the calibration and the pose of the camera."""
+        if context.view is None:
+            camera = self._cameras.get(context.frame)
+            if camera is None:
+                only = f', only of: {", ".join(self._cameras)}' if self._cameras else ''
+                raise _MayComeError(
+                    'no_camera_info',
+                    f'no camera_info of {context.frame or "an image without a frame_id"} came'
+                    f'{only} on {self._settings.camera_topic}',
+                )
+            context.level = self._level_frame(context.frame)
+            pose = self.transforms.lookup(context.level, context.frame, context.stamp_ns)
+            context.view = CameraView(camera, pose)
+        return context.view
+
+    def _find_measured(self, context: _Context, patient: bool) -> None:
+        """Fill in the depth image, scan or cloud, if the way needs one."""
+        if self._settings.way not in MISSING:
+            return
+        if context.measured is None:
+            context.measured = self._nearest(context.stamp_ns, patient)
+        if self._settings.way is Way.DEPTH:
+            self._check_registered(context, context.measured)
+        elif context.to_level is None:
+            context.to_level = self._then(context, context.measured)
 
     def _nearest(self, stamp_ns: int, patient: bool) -> Measured:
         """
-        Return the depth picture or scan of a time.
+        Return the measurement of a time.
 
         :param patient: whether to wait for a better one.
         """
         counter, name = MISSING[self._settings.way]
+        topic = self._settings.topic
         if not self._measured:
-            raise _MayComeError(counter, f'no {name} came yet')
+            raise _MayComeError(counter, f'no {name} of the time of the image came on {topic}')
         nearest = min(self._measured, key=lambda each: abs(each.stamp_ns - stamp_ns))
         apart_ns = abs(nearest.stamp_ns - stamp_ns)
         if apart_ns and patient and self._measured[-1].stamp_ns < stamp_ns:
@@ -285,26 +356,26 @@ class Locating:
         if apart_ns > APART_MAX_NS:
             raise PerceptionError(
                 counter,
-                f'the nearest {name} was taken {apart_ns / SECOND:.3g} s before or after the '
-                f'picture, more than {APART_MAX_NS / SECOND:g} s',
+                f'the nearest {name} on {topic} was taken {apart_ns / SECOND:.3g} s before or '
+                f'after the image, more than {APART_MAX_NS / SECOND:g} s',
             )
         return nearest
 
-    def _then(self, level: str, boxes: Boxes, measured: Measured) -> Transform:
-        """Return what takes points of a scan to where the robot was at the time of the picture."""
-        lookup = self.transforms.lookup
+    def _then(self, context: _Context, measured: Measured) -> Transform:
+        """Return what takes measured points to where the robot was at the time of the image."""
+        lookup, level = self.transforms.lookup, context.level
         for still in self.transforms.above(level):
             if is_named(still, 'odom'):
                 moved = lookup(still, measured.frame, measured.stamp_ns)
-                return lookup(still, level, boxes.stamp_ns).inverse().after(moved)
-        return lookup(level, measured.frame, boxes.stamp_ns)
+                return lookup(still, level, context.stamp_ns).inverse().after(moved)
+        return lookup(level, measured.frame, context.stamp_ns)
 
-    def _check_registered(self, boxes: Boxes, measured: Measured) -> None:
+    def _check_registered(self, context: _Context, measured: Measured) -> None:
         """Refuse depth that another camera sees than that of the picture."""
-        sensor, other = boxes.frame.lstrip('/'), measured.frame.lstrip('/')
+        sensor, other = context.frame, measured.frame.lstrip('/')
         if sensor == other:
             return
-        apart = self.transforms.lookup(sensor, other, boxes.stamp_ns).translation
+        apart = self.transforms.lookup(sensor, other, context.stamp_ns).translation
         if float(np.linalg.norm(apart)) > SAME_PLACE_M:
             raise PerceptionError(
                 'bad_depth',
@@ -320,10 +391,26 @@ class Locating:
         for name in BASE_FRAMES:
             for frame in above:
                 if is_named(frame, name):
-                    return frame
+                    return self._on_ground(frame) if self._settings.way is Way.GROUND else frame
         raise NoTransformError(
             f'no frame base_footprint or base_link above {sensor}, only '
-            f'{" -> ".join(reversed(above))}: publish where the camera is on the robot, or set '
-            'places_frame',
+            f'{" -> ".join(reversed(above))} on {self.transforms.topics}: publish where the camera '
+            'is on the robot, or set places_frame',
             {above[-1]},
         )
+
+    def _on_ground(self, base: str) -> str:
+        """Return the frame whose origin is on the floor, and warn if that is an assumption."""
+        self.warning = ''
+        if is_named(base, 'base_footprint') or self._settings.ground_z:
+            return base
+        # Many robots have base_footprint below base_link in the tree, so not above the camera.
+        footprint = base.removesuffix('base_link') + 'base_footprint'
+        if base in self.transforms.above(footprint):
+            return footprint
+        self.warning = (
+            f'there is no {footprint}, so the floor is assumed at the height of {base}, and places '
+            'are too near if it is lower: set places_ground to its z, or confirm the height with '
+            f'places_frame: {base}'
+        )
+        return base

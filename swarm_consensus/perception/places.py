@@ -1,5 +1,5 @@
 """
-From boxes in a picture to places with a covariance, in one of four ways.
+From boxes in a picture to places with a covariance, in one of five ways.
 
 Each way is a relation that gives the distance of a thing. What is uncertain in it is varied by one
 standard deviation each way, and how far the place moves makes the covariance. So every way takes
@@ -9,19 +9,24 @@ its errors through the same geometry as its places.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from dataclasses import field
+import math
 
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.perception.clouds import thinned
 from swarm_consensus.perception.errors import PerceptionError
+from swarm_consensus.perception.occlusion import Reading, examine, surroundings
 from swarm_consensus.perception.overlaps import Distances, Flags, Overlaps
 from swarm_consensus.perception.sighting import CameraView, Sighting
 from swarm_consensus.perception.surfaces import (
     DepthPicture,
-    breadth_in,
-    breadth_in_scan,
+    Samples,
     depth_in,
+    depth_in_cloud,
     distance_in_scan,
+    samples_in,
 )
 from swarm_consensus.protocols.values import value
 
@@ -37,6 +42,10 @@ BORDER_PX, CUT_SHARE = 1.5, 0.4
 DISTANCE_ERROR_MAX = 0.3
 # Of any place: no calibration is better.
 FLOOR_M = 0.005
+# Tolerance for the aspect ratio of a depth image: drivers round sizes to a multiple of 4 or 8.
+ASPECT_SHARE = 0.02
+# An edge of a box is within so many standard deviations of the edge of its object.
+EDGE_DEVIATIONS = 2.5
 
 
 @value
@@ -85,45 +94,101 @@ class Measure:
     What a way knows of the thing in a box.
 
     :param thickness: how far it reaches towards the camera where it was measured, in widths.
+    :param hidden: edges of the box at which the measurements show a nearer object, shape (4,).
     """
 
     value: float
     deviation: float
     thickness: float = THICKNESS
+    hidden: Flags = field(default_factory=lambda: np.zeros(4, np.bool_))
 
 
 # From measured values and what is seen to distances along `ahead`.
 Relation = Callable[[Sighting, Floats], Floats]
+# From the number of a box and the box to the near side of its object.
+Read = Callable[[int, Floats], Reading]
 
 
 def from_depth(
     view: CameraView, boxes: Floats, picture: DepthPicture, noise: Noise
 ) -> list[Answer]:
     """
-    Locate things by a depth picture that shows the same pixels as the camera.
+    Locate things by a depth image that shows the view of the camera, at any resolution.
 
-    :raises PerceptionError: it is of another size.
+    :raises PerceptionError: it has another aspect ratio, so it shows another view.
     """
+    camera = view.camera
     height, width = picture.items.shape
-    if (width, height) != (view.camera.width, view.camera.height):
+    scale = np.array([width / camera.width, height / camera.height] * 2)
+    if abs(scale[0] / scale[1] - 1.0) > ASPECT_SHARE:
         raise PerceptionError(
             'bad_depth',
-            f'the depth picture has {width} x {height} pixels and the camera {view.camera.width} '
-            f'x {view.camera.height}: take the depth that is registered to this camera '
-            '(depth_registered, aligned_depth_to_color)',
+            f'the depth image has {width} x {height} pixels and the camera {camera.width} x '
+            f'{camera.height}, which is another aspect ratio: take the depth that is registered to '
+            'this camera (depth_registered, aligned_depth_to_color)',
         )
 
-    # Depth is along the optical axis, and a thing may be aside of it.
     distances = Distances(
-        boxes, view.camera.focal[0], lambda box, before: depth_in(picture, box, before)
+        boxes * scale,
+        camera.focal[0] * scale[0],
+        lambda box, before: depth_in(picture, box, before),
     )
+    error_px = max(EDGE_DEVIATIONS * noise.box_px, 1.0 / scale[0])
+
+    def read(number: int, box: Floats) -> Reading:
+        found = samples_in(picture, surroundings(box, error_px) * scale)
+        x, y = found.x / scale[0], found.y / scale[1]
+        samples = Samples(x, y, found.distance, found.distance * _slopes(view, box, x, y))
+        return examine(samples, box, distances.of(number), camera.focal[0], error_px)
+
+    return _from_depths(view, boxes, read, noise)
+
+
+def from_cloud(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:
+    """Locate things by a point cloud: `points` in the frame of the view, shape (n, 3)."""
+    camera, to_camera = view.camera, view.pose.inverse()
+    ahead = points @ to_camera.rotation[2] + to_camera.translation[2] > 0
+    points = thinned(points[ahead])
+    optical = to_camera.apply(points)
+    x, y = camera.pixels(optical).T + 0.5
+    image = np.array([0.0, 0.0, camera.width, camera.height])
+    samples = Samples(x, y, optical[:, 2], points[:, 2]).within(image)
+    distances = Distances(
+        boxes, camera.focal[0], lambda box, before: depth_in_cloud(samples, box, before)
+    )
+    read = _lidar_reader(view, samples, distances, noise)
+    # A cloud does not say whether it comes from a depth camera or a lidar, so both errors count.
+    return _from_depths(view, boxes, read, noise, noise.range_m)
+
+
+def _lidar_reader(view: CameraView, samples: Samples, distances: Distances, noise: Noise) -> Read:
+    """Return the reader for a separate sensor, whose points shift with a misaligned camera."""
+    focal = view.camera.focal[0]
+    error_px = EDGE_DEVIATIONS * math.hypot(noise.box_px, noise.camera_turn * focal)
+
+    def read(number: int, box: Floats) -> Reading:
+        around = samples.within(surroundings(box, error_px))
+        return examine(around, box, distances.of(number), focal, error_px)
+
+    return read
+
+
+def _from_depths(
+    view: CameraView, boxes: Floats, read: Read, noise: Noise, range_m: float = 0.0
+) -> list[Answer]:
+    """
+    Locate things by distances along the optical axis.
+
+    :param range_m: the part of the standard deviation that does not grow with the distance.
+    """
+    # Depth is along the optical axis, and a thing may be aside of it.
     along = view.camera.rays((boxes[:, :2] + boxes[:, 2:]) / 2 - 0.5)[:, 2].tolist()
 
     def measure(number: int, box: Floats) -> Measure:
-        depth = distances.of(number)
-        half = depth * float(box[2] - box[0]) / view.camera.focal[0] / 2
-        thickness = THICKNESS * breadth_in(picture, box, depth, half)
-        return Measure(depth / along[number], noise.depth * depth * depth, thickness)
+        reading = read(number, box)
+        depth = reading.distance
+        deviation = math.hypot(noise.depth * depth * depth, range_m, reading.doubt / along[number])
+        return Measure(depth / along[number], deviation, THICKNESS * reading.breadth, reading.hidden)
 
     def distance(seen: Sighting, near_side: Floats) -> Floats:
         ahead = np.einsum('ij,ij->i', seen.middle, seen.ahead)
@@ -132,22 +197,30 @@ def from_depth(
     return _locate(view, boxes, measure, distance, noise)
 
 
+def _slopes(view: CameraView, box: Floats, x: Floats, y: Floats) -> Floats:
+    """Return the height per metre of depth at pixels; linearized over a box, which is faster."""
+    rays = view.camera.rays(box[[[0, 3], [2, 3], [0, 1]]] - 0.5)
+    with np.errstate(all='ignore'):
+        corner, right, top = rays @ view.pose.rotation[2] / rays[:, 2]
+    across, up = (x - box[0]) / (box[2] - box[0]), (box[3] - y) / (box[3] - box[1])
+    return np.asarray(corner + (right - corner) * across + (top - corner) * up)
+
+
 def from_scan(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:
     """Locate things by what a scan met: `points` in the frame of the view, shape (n, 3)."""
     pixels = view.camera.pixels(view.pose.inverse().apply(points)) + 0.5
     level = np.hypot(*(points - view.pose.translation)[:, :2].T)
-
     distances = Distances(
         boxes,
         view.camera.focal[0],
         lambda box, before: distance_in_scan(pixels, level, box, before),
     )
+    read = _lidar_reader(view, Samples(pixels[:, 0], pixels[:, 1], level), distances, noise)
 
     def measure(number: int, box: Floats) -> Measure:
-        away = distances.of(number)
-        half = away * float(box[2] - box[0]) / view.camera.focal[0] / 2
-        thickness = THICKNESS * breadth_in_scan(pixels, level, box, away, half)
-        return Measure(away, noise.range_m, thickness)
+        reading = read(number, box)
+        deviation = math.hypot(noise.range_m, reading.doubt)
+        return Measure(reading.distance, deviation, THICKNESS * reading.breadth, reading.hidden)
 
     def distance(seen: Sighting, near_side: Floats) -> Floats:
         return np.where(seen.steep, np.nan, near_side / (1 - seen.near))
@@ -235,7 +308,7 @@ def _locate(
             answers[number] = error
     if measured:
         which = list(measured)
-        hidden = Overlaps(boxes).hidden[which]
+        hidden = Overlaps(boxes).hidden[which] | [each.hidden for each in measured.values()]
         found = _vary(view, boxes[which], hidden, [*measured.values()], relation, noise)
         answers.update(zip(measured, found, strict=True))
     return [answers[number] for number in range(len(boxes))]

@@ -1,5 +1,5 @@
 """
-How far the near side of a thing is, from a depth picture or a lidar scan.
+How far the near side of a thing is, from a depth picture, a lidar scan or a point cloud.
 
 A box holds more than its thing: what is behind it, and now and then something in front. So the
 measurements in the box are parted where there is a gap, and the nearest part that is more than a
@@ -27,6 +27,8 @@ INNER_SHARE = 0.5
 INNER_RAYS_MIN = 4
 # Measurements looked at in a box, each way.
 SAMPLES = 24
+# The same for a box with its surroundings, where thin parts count too.
+SAMPLES_AROUND = 48
 # Two surfaces are parted by a gap of so much, and so much for each metre of distance.
 GAP_M, GAP_SHARE = 0.05, 0.05
 # Less than this share of the measurements is a cable or a twig in front.
@@ -65,6 +67,26 @@ class Surface:
     box: Floats
     near: float
     far: float
+
+
+@value
+class Samples:
+    """
+    Measurements at some pixels of the camera, each of shape (n,).
+
+    :param height: z in a level frame; None for a scan, which has a single height.
+    """
+
+    x: Floats
+    y: Floats
+    distance: Floats
+    height: Floats | None = None
+
+    def within(self, box: Floats) -> Samples:
+        """Return those in a box."""
+        which = np.flatnonzero(_within(self.x, self.y, box))
+        height = None if self.height is None else self.height[which]
+        return Samples(self.x[which], self.y[which], self.distance[which], height)
 
 
 def view_depth(
@@ -118,24 +140,28 @@ def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ())
     raise PerceptionError('no_depth', 'the depth picture has no measurement in the box')
 
 
-def breadth_in(picture: DepthPicture, box: Floats, near: float, deep: float) -> float:
-    """
-    Return how broad the thing in a box is where `depth_in` looks for it, as a share of the box.
-
-    A cone is as broad as its box at its foot alone. Where nothing is measured beside a thing, it is
-    taken to fill the box.
-
-    :param near: its distance along the optical axis, m.
-    :param deep: how much of it may be behind that, m.
-    """
+def samples_in(picture: DepthPicture, box: Floats) -> Samples:
+    """Return the measurements on a grid over a box, which may reach beyond the picture."""
     height, width = picture.items.shape
-    x, y = _inner(box[0], box[2], width, 1.0), _inner(box[1], box[3], height, INNER_SHARE)
+    x = _inner(max(box[0], 0), box[2], width, 1.0, SAMPLES_AROUND)
+    y = _inner(max(box[1], 0), box[3], height, 1.0, SAMPLES_AROUND)
     found = picture.items[y, x].astype(np.float64) * picture.unit
-    gap = GAP_M + GAP_SHARE * near
-    # What is nearer hides a part of it.
-    known = found > max(near - gap, 0.0)
-    itself = known & (found < near + deep + gap)
-    return float(itself.sum()) / max(int(known.sum()), 1)
+    down, across = np.mgrid[y, x] + 0.5
+    measured = np.isfinite(found) & (found > 0)
+    return Samples(across[measured], down[measured], found[measured])
+
+
+def depth_in_cloud(samples: Samples, box: Floats, before: Sequence[Surface] = ()) -> float:
+    """Return what `depth_in` does, from the points of a cloud."""
+    margin = np.tile(box[2:] - box[:2], 2) * (1, 1, -1, -1) * (1 - INNER_SHARE) / 2
+    for part, least in ((box + margin, INNER_RAYS_MIN), (box, 1)):
+        found = samples.within(part)
+        left = found.distance[_left(found.x, found.y, found.distance, before)]
+        if left.size >= max(least, SLIVER * found.distance.size):
+            return nearest_surface(left)
+    if found.distance.size:
+        raise PerceptionError('hidden', 'a nearer thing hides this one')
+    raise PerceptionError('no_range', 'the point cloud has no point in the box')
 
 
 def points_of_scan(
@@ -188,20 +214,6 @@ def distance_in_scan(
     return nearest_surface(level[inside])
 
 
-def breadth_in_scan(
-    pixels: Floats, level: Floats, box: Floats, near: float, deep: float
-) -> float:
-    """Return what `breadth_in` does, for the height at which a scan met the thing."""
-    x, y = pixels.T
-    gap = GAP_M + GAP_SHARE * near
-    met = x[_within(x, y, box) & (level > near - gap) & (level < near + deep + gap)]
-    if met.size < INNER_RAYS_MIN:
-        return 1.0
-    # Beside the outer rays it goes on for half of what lies between two.
-    broad = (met.max() - met.min()) * met.size / (met.size - 1)
-    return min(float(broad / (box[2] - box[0])), 1.0)
-
-
 def nearest_surface(distances: Floats) -> float:
     """Return the median of the nearest part of some distances that is no sliver."""
     ordered = np.sort(distances)
@@ -231,9 +243,9 @@ def _left(
     return left
 
 
-def _inner(low: float, high: float, size: int, share: float) -> slice:
-    """Return the pixels around the middle of a side, at most SAMPLES of them."""
+def _inner(low: float, high: float, size: int, share: float, count: int = SAMPLES) -> slice:
+    """Return the pixels around the middle of a side, at most `count` of them."""
     margin = (high - low) * (1 - share) / 2
     first = min(max(int(low + margin), 0), size - 1)
     last = min(max(int(np.ceil(high - margin)), first + 1), size)
-    return slice(first, last, -(-(last - first) // SAMPLES))
+    return slice(first, last, -(-(last - first) // count))

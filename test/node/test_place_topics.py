@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Iterator
+import io
 from pathlib import Path
 import threading
 from typing import Any
@@ -12,18 +13,20 @@ from builtin_interfaces.msg import Time
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from geometry_msgs.msg import TransformStamped
 import numpy as np
+import PIL.Image
 import pytest
 from rclpy.parameter import Parameter
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
-from sensor_msgs.msg import CameraInfo, Image, LaserScan
+from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2, PointField
 from swarm_testing.in_one_process import PartHost
-from swarm_testing.node_probe import NodeProbe
+from swarm_testing.node_probe import WAIT_S, NodeProbe
 from swarm_testing.onnx_models import answering_model
-from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, depth_of, scan_of
+from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of, depth_of, scan_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
+from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.nodes.consensus_parts import track_topics
 from swarm_consensus.nodes.inference_node import InferenceNode
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -37,6 +40,7 @@ VIEW = camera_at(0.35, 0.1)
 BARREL = Thing(np.array([3.0, 0.4, 0.26]), np.array([0.19, 0.19, 0.26]), 0.0, True)
 BOX = box_of(VIEW, BARREL)
 LIDAR_HEIGHT = 0.2
+COMPRESSED = 'camera/depth/image_raw/compressedDepth'
 
 
 class Host(ManagedNode):
@@ -78,6 +82,8 @@ class Camera:
         self.tf = probe.publisher(TFMessage, '/tf')
         self.depth = probe.publisher(Image, 'camera/depth/image_raw', qos_profile_sensor_data)
         self.scan = probe.publisher(LaserScan, 'scan', qos_profile_sensor_data)
+        self.compressed = probe.publisher(CompressedImage, COMPRESSED)
+        self.cloud = probe.publisher(PointCloud2, 'points')
         self.info = probe.publisher(CameraInfo, 'camera/camera_info')
         self.found: list[Any] = probe.collect(Detection3DArray, 'detections_3d')
         self.diagnostics: list[Any] = probe.collect(DiagnosticArray, '/diagnostics')
@@ -110,6 +116,20 @@ class Camera:
         depth.data = array('B', picture.tobytes())
         depth.header = info.header
         self.depth.publish(depth)
+        if self.compressed.get_subscription_count():
+            png = io.BytesIO()
+            PIL.Image.fromarray(picture[::2, ::2]).save(png, 'PNG')
+            data, form = bytes(12) + png.getvalue(), '16UC1; compressedDepth png'
+            self.compressed.publish(CompressedImage(header=info.header, format=form, data=data))
+        if self.cloud.get_subscription_count():
+            points = cloud_of(VIEW, BARREL, BOX, 4.5)[::4, ::4].astype('<f4')
+            cloud = PointCloud2(header=info.header, height=120, width=160, point_step=12)
+            cloud.fields = [
+                PointField(name=name, offset=4 * n, datatype=PointField.FLOAT32, count=1)
+                for n, name in enumerate('xyz')
+            ]
+            cloud.row_step, cloud.data = 12 * 160, array('B', points.tobytes())
+            self.cloud.publish(cloud)
         ranges, first, angle = scan_of(BARREL, LIDAR_HEIGHT, 4.5)
         scan = LaserScan(
             angle_min=first, angle_max=-first, angle_increment=angle, range_min=0.1, range_max=9.0
@@ -126,9 +146,13 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
         yield it
 
 
-@pytest.mark.parametrize('way', ['depth', 'scan'])
-def test_what_a_detector_finds_is_tracked_where_it_stands(probe: NodeProbe, way: str) -> None:
-    host, camera = Host(probe, places=way), Camera(probe)
+@pytest.mark.parametrize(
+    ('way', 'topic'), [('depth', ''), ('depth', COMPRESSED), ('scan', ''), ('cloud', '')]
+)
+def test_what_a_detector_finds_is_tracked_where_it_stands(
+    probe: NodeProbe, way: str, topic: str
+) -> None:
+    host, camera = Host(probe, places=way, places_topic=topic), Camera(probe)
     tracker = PartHost(probe, track_topics, tracks=True)
     tracks: list[Any] = probe.collect(Detection3DArray, 'tracks')
 
@@ -148,9 +172,8 @@ def test_what_a_detector_finds_is_tracked_where_it_stands(probe: NodeProbe, way:
         node.end()
 
 
-def test_inference_node_publishes_the_places_of_what_its_detector_finds(
-    probe: NodeProbe, tmp_path: Path
-) -> None:
+def detector(probe: NodeProbe, tmp_path: Path) -> InferenceNode:
+    """Return an active inference_node whose model always finds the barrel."""
     assert BOX is not None
     model = answering_model(
         tmp_path / 'm.onnx',
@@ -166,10 +189,21 @@ def test_inference_node_publishes_the_places_of_what_its_detector_finds(
     )
     probe.add(node)
     node.start()
-    camera, pictures = Camera(probe), probe.publisher(Image, 'camera/image')
+    return node
+
+
+def black_image() -> Image:
     picture = Image(height=480, width=640, encoding='rgb8', step=1920)
     picture.data = array('B', bytes(1920 * 480))
     picture.header.frame_id = SENSOR_FRAME
+    return picture
+
+
+def test_inference_node_publishes_the_places_of_what_its_detector_finds(
+    probe: NodeProbe, tmp_path: Path
+) -> None:
+    node, picture = detector(probe, tmp_path), black_image()
+    camera, pictures = Camera(probe), probe.publisher(Image, 'camera/image')
 
     def seen() -> Any:
         picture.header.stamp = camera.take()
@@ -182,6 +216,77 @@ def test_inference_node_publishes_the_places_of_what_its_detector_finds(
     truth = VIEW.pose.inverse().apply(BARREL.centre)
     assert np.allclose([at.x, at.y, at.z], truth, atol=0.12)
     node.end()
+
+
+def test_the_depth_of_an_image_is_kept_while_the_model_runs(
+    probe: NodeProbe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr('swarm_consensus.perception.locating.KEPT_MAX', 4)
+    node, picture = detector(probe, tmp_path), black_image()
+    camera, pictures = Camera(probe), probe.publisher(Image, 'camera/image')
+
+    def seen() -> Any:
+        picture.header.stamp = camera.take()
+        pictures.publish(picture)
+        probe.turn(0.2)
+        return camera.found and camera.found[-1].header.stamp == picture.header.stamp
+
+    probe.wait_for(seen)
+    running, finish, run = threading.Event(), threading.Event(), Detector.run
+
+    def slow(model: Detector) -> Any:
+        running.set()
+        finish.wait(WAIT_S)
+        return run(model)
+
+    monkeypatch.setattr(Detector, 'run', slow)
+    picture.header.stamp = camera.take()
+    pictures.publish(picture)
+    probe.wait_for(running.is_set)
+    for _ in range(10):
+        probe.turn(0.1)
+        camera.take()
+    finish.set()
+    probe.wait_for(lambda: camera.found[-1].header.stamp == picture.header.stamp)
+    assert camera.found[-1].detections
+    node.end()
+
+
+def test_missing_data_is_reported_with_its_resolved_topic(probe: NodeProbe) -> None:
+    host = Host(probe, places='cloud', places_topic='lidar/points', places_wait=0.1)
+    statuses: list[Any] = probe.collect(DiagnosticArray, '/diagnostics')
+
+    def reports(text: str) -> bool:
+        probe.turn(0.1)
+        return any(text in each.status[0].message for each in statuses)
+
+    probe.wait_for(
+        lambda: reports('nothing came on /robot_1/camera/camera_info, /robot_1/lidar/points')
+    )
+    host.detect(Time(sec=5), BOX)
+    probe.wait_for(lambda: reports(f'of {SENSOR_FRAME} came on /robot_1/camera/camera_info'))
+    camera = Camera(probe)
+
+    def lacks_cloud() -> bool:
+        host.detect(camera.take(), BOX)
+        return reports('no point cloud of the time of the image came on /robot_1/lidar/points')
+
+    probe.wait_for(lacks_cloud)
+    host.end()
+
+
+def test_an_assumed_floor_is_a_warning(probe: NodeProbe) -> None:
+    host, camera = Host(probe, places='ground'), Camera(probe)
+
+    def warning() -> Any:
+        host.detect(camera.take(), BOX)
+        probe.turn(0.1)
+        status = camera.diagnostics and camera.diagnostics[-1].status[0]
+        return status and 'the floor is assumed' in status.message and status
+
+    assert probe.wait_for(warning).level == DiagnosticStatus.WARN
+    assert camera.found[-1].detections
+    host.end()
 
 
 def test_what_has_no_place_is_said_with_its_reason(probe: NodeProbe) -> None:

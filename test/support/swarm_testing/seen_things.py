@@ -148,6 +148,12 @@ def depth_of(view: CameraView, thing: Thing, box: np.ndarray, wall_m: float) -> 
     return picture
 
 
+def cloud_of(view: CameraView, thing: Thing, box: np.ndarray, wall_m: float) -> np.ndarray:
+    """Return the same as an organized cloud in the optical frame, shape (height, width, 3)."""
+    rays = all_rays()
+    return rays * (depth_of(view, thing, box, wall_m) / rays[..., 2])[..., None]
+
+
 def scan_of(thing: Thing, height: float, wall_m: float) -> tuple[np.ndarray, float, float]:
     """Return ranges, first angle and step of a lidar above the origin, one ray a degree."""
     step = np.radians(1.0)

@@ -8,10 +8,11 @@ from typing import Any
 
 import numpy as np
 import pytest
-from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, depth_of, scan_of
+from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of, depth_of, scan_of
 
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.locating import (
+    KEPT_BYTES_MAX,
     Boxes,
     Located,
     Locating,
@@ -60,6 +61,19 @@ def scan(stamp_ns: int = NOW) -> Measured:
     return Measured('r/laser', stamp_ns, lambda: points_of_scan(ranges, first, step, 0.1, 30.0))
 
 
+def cloud(stamp_ns: int = NOW) -> Measured:
+    """Return a cloud in the frame of the lidar."""
+
+    def read() -> np.ndarray:
+        points = cloud_of(VIEW, BARREL, BOX, 4.5).reshape(-1, 3)
+        return VIEW.pose.apply(points[points.any(axis=1)]) - (0.0, 0.0, LIDAR_HEIGHT)
+
+    return Measured('r/laser', stamp_ns, read)
+
+
+MEASUREMENTS = {Way.DEPTH: depth, Way.SCAN: scan, Way.CLOUD: cloud}
+
+
 def only(found: list[Located]) -> Located:
     (one,) = found
     return one
@@ -68,8 +82,8 @@ def only(found: list[Located]) -> Located:
 @pytest.mark.parametrize('way', list(Way))
 def test_a_thing_is_found_in_the_frame_of_its_camera(way: Way) -> None:
     locating = robot(way)
-    if way in (Way.DEPTH, Way.SCAN):
-        locating.measure(depth() if way is Way.DEPTH else scan())
+    if way in MEASUREMENTS:
+        locating.measure(MEASUREMENTS[way]())
     locating.add(boxes(BOX), NOW)
     found = only(locating.step(NOW))
     assert (found.frame, found.stamp_ns, found.labels, found.scores) == (
@@ -130,6 +144,57 @@ def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
     assert max(kept) <= 11
 
 
+@pytest.mark.parametrize('way', list(MEASUREMENTS))
+@pytest.mark.parametrize('late_ns', [0, S // 2])
+def test_the_data_of_an_image_is_kept_while_the_model_runs(way: Way, late_ns: int) -> None:
+    """The model takes a minute, in which the robot drives on and the camera pans."""
+    locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
+    locating.expect('r/cam', NOW)
+    for stamp_ns in range(NOW, NOW + 60 * S, S // 10):
+        turn = quaternion(camera_at(0.35, 0.1, yaw=(stamp_ns - NOW) / S / 10).pose.rotation)
+        locating.transforms.add('r/base_link', 'r/cam', stamp_ns, mount, turn)
+        locating.transforms.add('r/odom', 'r/base_link', stamp_ns, (stamp_ns / S, 0.0, 0.0), STILL)
+        if stamp_ns - late_ns >= NOW:
+            locating.measure(replace(MEASUREMENTS[way](stamp_ns - late_ns), size=10_000_000))
+        assert sum(each.size for each in locating._measured) <= KEPT_BYTES_MAX
+    locating.add(boxes(BOX), NOW + 60 * S)
+    (place,) = only(locating.step(NOW + 60 * S)).places
+    assert np.linalg.norm(place.position - VIEW.pose.inverse().apply(BARREL.centre)) < 0.12
+
+
+def raised_robot(**settings: Any) -> Locating:
+    """Return a robot whose base_link is 0.15 m above the floor."""
+    locating = robot(Way.GROUND, **settings)
+    turn = quaternion(VIEW.pose.rotation)
+    locating.transforms.add('r/base_link', 'r/cam', 0, (0.0, 0.0, 0.2), turn, static=True)
+    return locating
+
+
+def error_of(locating: Locating) -> float:
+    locating.add(boxes(BOX), NOW)
+    (place,) = only(locating.step(NOW)).places
+    return float(np.linalg.norm(place.position - VIEW.pose.inverse().apply(BARREL.centre)))
+
+
+@pytest.mark.parametrize('ground_z', [0.0, -0.15])
+@pytest.mark.parametrize(('child', 'z'), [('r/base_footprint', -0.15), ('x/base_footprint', 0.0)])
+def test_the_floor_is_at_base_footprint_or_a_warning_says_what_is_assumed(
+    child: str, z: float, ground_z: float
+) -> None:
+    locating = raised_robot(ground_z=ground_z)
+    locating.transforms.add('r/base_link', child, 0, (0.0, 0.0, z), STILL, static=True)
+    if z or ground_z:
+        assert error_of(locating) < 0.05 and not locating.warning
+    else:
+        assert error_of(locating) > 1.0
+        assert 'the floor is assumed at the height of r/base_link' in locating.warning
+
+
+def test_a_frame_that_the_user_names_needs_no_warning() -> None:
+    locating = robot(Way.GROUND, frame='r/base_link')
+    assert error_of(locating) < 0.05 and not locating.warning
+
+
 def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
     """The robot turns by 0.3 rad between scan and picture."""
     locating = robot(Way.SCAN)
@@ -175,7 +240,7 @@ def test_boxes_that_are_none_are_left_out_and_the_others_are_not() -> None:
 @pytest.mark.parametrize(
     ('measured', 'text'),
     [
-        (replace(depth(), read=lambda: DepthPicture(np.ones((240, 320)), 1.0)), '320 x 240'),
+        (replace(depth(), read=lambda: DepthPicture(np.ones((180, 320)), 1.0)), '320 x 180'),
         (replace(depth(), frame='r/depth_cam'), 'seen from r/depth_cam'),
     ],
 )

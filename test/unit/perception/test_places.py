@@ -273,9 +273,23 @@ def test_one_bad_box_costs_the_others_nothing():
     assert np.array_equal(first.position, last.position)
 
 
-def test_a_depth_picture_of_another_size_is_refused():
-    picture = DepthPicture(np.ones((240, 320)), 1.0)
-    with pytest.raises(PerceptionError, match='320 x 240 pixels and the camera 640 x 480'):
+@pytest.mark.parametrize(('width', 'height'), [(320, 240), (1280, 960), (216, 160)])
+def test_depth_of_another_resolution_gives_the_same_place(width, height):
+    view = camera_at(0.35, 0.1)
+    box = box_of(view, BARREL)
+    depth = depth_of(view, BARREL, box, 5.0)
+    rows = ((np.arange(height) + 0.5) * 480 / height).astype(int)
+    columns = ((np.arange(width) + 0.5) * 640 / width).astype(int)
+    (full,), (resized,) = (
+        from_depth(view, box[None], DepthPicture(each, 1.0), NOISE)
+        for each in (depth, depth[rows][:, columns])
+    )
+    assert np.linalg.norm(resized.position - full.position) < 0.02
+
+
+def test_depth_of_another_aspect_ratio_is_refused():
+    picture = DepthPicture(np.ones((480, 848)), 1.0)
+    with pytest.raises(PerceptionError, match='848 x 480 pixels and the camera 640 x 480'):
         from_depth(camera_at(0.35, 0.1), np.array([GOOD_BOX]), picture, NOISE)
 
 

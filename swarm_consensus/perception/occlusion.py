@@ -1,0 +1,188 @@
+"""
+Decides which surface in a box is the detected object, and how certain that is.
+
+A box can also hold a nearer object that the detector did not report, and the background. The
+detected object reaches the edges of its box and ends there; the others do not. If the surface in
+the middle of the box fits in this way, it is the object. Otherwise each surface in the box is
+weighted by its fit: the best one gives the distance, and the others widen its variance.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TypeVar
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.perception.surfaces import GAP_M, GAP_SHARE, Samples
+from swarm_consensus.protocols.values import value
+
+Floats = NDArray[np.float64]
+Flags = NDArray[np.bool_]
+Distance = TypeVar('Distance', float, Floats)
+
+# Bands along each edge of a box, in shares of its side: inside up to INSIDE, and outside from
+# EDGE_ERROR to AROUND. Small boxes get wider bands, by the error of an edge in pixels.
+INSIDE, EDGE_ERROR, AROUND = 0.15, 0.07, 0.25
+# A surface is present in a band or a box from this share of its measurements. Table legs are thin.
+PRESENT = 0.04
+# A nearer surface hides an edge from this share of the band outside it.
+HIDING = 0.25
+# Likelihoods of an edge, given that the surface is the object: it continues beyond the edge (a
+# neighbour at the same distance), it ends too early, or a nearer surface hides its end.
+CONTINUES, TOO_SHORT, COVERED = 0.1, 0.1, 0.8
+# Prior of any other surface, relative to the one in the middle of the box.
+OTHER = 0.5
+# Weight of an object that a scan has missed, and its offset as a share of the distance.
+MISSED, MISSED_SHARE = 0.04, 0.3
+# Less likely surfaces are ignored, relative to the best one.
+RIVAL_MIN = 0.15
+SURFACES_MAX = 5
+# Half the height of the row in which the breadth is measured, as a share of the box.
+ROW, ROW_SAMPLES_MIN = 0.04, 4
+# Thickness of the floor in the measurements, and its growth per metre of distance.
+FLOOR_M, FLOOR_SHARE = 0.02, 0.01
+
+
+@value
+class Reading:
+    """
+    The near side of the object in a box.
+
+    :param doubt: standard deviation of `distance` due to other surfaces that may be the object, m.
+    :param breadth: its width where it was measured, as a share of the box; a cone has half.
+    :param hidden: left, top, right and bottom edge: whether the object may continue behind a nearer
+        one there.
+    """
+
+    distance: float
+    doubt: float
+    breadth: float
+    hidden: Flags
+
+
+def surroundings(box: Floats, error_px: float) -> Floats:
+    """Return the region of the image from which `examine` needs samples."""
+    margin = np.maximum(AROUND * (box[2:] - box[:2]), 2 * error_px)
+    return np.concatenate([box[:2] - margin, box[2:] + margin])
+
+
+def examine(samples: Samples, box: Floats, middle: float, focal: float, error_px: float) -> Reading:
+    """
+    Return the distance of the object in a box.
+
+    :param samples: measurements in the `surroundings` of the box.
+    :param middle: distance of the nearest surface in the middle of the box.
+    :param focal: focal length across, in pixels.
+    :param error_px: how far an edge of the box may be from that of the object in the samples.
+    """
+    scene = _Scene(samples, box, focal, error_px)
+    weights = {middle: scene.fit(middle)}
+    if weights[middle] < 1.0:
+        for other in scene.surfaces(middle):
+            weights[other] = OTHER * scene.fit(other)
+    best = max(weights, key=weights.__getitem__)
+    if samples.height is None:
+        # A scan may have missed the object, or met only what stands in front of it.
+        weights[best * (1.0 + MISSED_SHARE)] = MISSED
+    rivals = {each: w for each, w in weights.items() if w > RIVAL_MIN * weights[best]}
+    variance = sum(w * (each - best) ** 2 for each, w in rivals.items())
+    doubt = math.sqrt(variance / sum(rivals.values())) if rivals else 0.0
+    return Reading(best, doubt, scene.breadth(best), scene.hidden(best))
+
+
+class _Scene:
+    """The measurements in and around a box. Arrays of shape (4, n) have a row for each edge."""
+
+    def __init__(self, samples: Samples, box: Floats, focal: float, error_px: float) -> None:
+        x, y, distance = samples.x, samples.y, samples.distance
+        sides = np.tile(box[2:] - box[:2], 2)[:, None]
+        beyond = np.stack([box[0] - x, box[1] - y, x - box[2], y - box[3]])
+        within = beyond < 0
+        alongside = np.roll(within, 1, axis=0) & np.roll(within, -1, axis=0)
+        self._inside = within.all(axis=0)
+        # Relative to the outermost measurement, because the rays of a lidar are far apart.
+        outermost = beyond[:, self._inside].max(axis=1, initial=-np.inf, keepdims=True)
+        self._inner = self._inside & (beyond >= outermost - np.maximum(INSIDE * sides, error_px))
+        self._outer = alongside & (beyond > np.maximum(EDGE_ERROR * sides, error_px))
+        self._distance = distance
+        self._across, self._down = -beyond[:2] / sides[:2]
+        self._half_width = float(sides[0, 0]) / focal / 2
+        self._standing = np.ones(distance.shape, np.bool_)
+        self._edges = np.array([True, False, True, False])
+        self._height = samples.height
+        if self._height is not None and distance.size:
+            self._edges[:] = True
+            self._standing = self._height > np.quantile(self._height, 0.02) + _floor(distance)
+
+    def fit(self, near: float) -> float:
+        """Return the likelihood that the surface at a distance is the object; 1: it fits."""
+        offset = self._distance - near
+        gap = _gap(near)
+        body = self._standing & (offset > -gap) & (offset < gap + self._half_width * near)
+        surface = self._off_support(near) & (np.abs(offset) < gap)
+        continues = _present(self._outer, surface)[self._edges]
+        if continues.sum() >= min(3, continues.size):
+            return 0.0  # the background
+        reaches = _present(self._inner, body)[self._edges]
+        covered = _present(self._inner, self._standing & (offset <= -gap), HIDING)[self._edges]
+        short = np.where(reaches, 1.0, np.where(covered, COVERED, TOO_SHORT))
+        return float(np.where(continues, CONTINUES, short).prod())
+
+    def surfaces(self, known: float) -> list[float]:
+        """Return the distances at which the box has most measurements, other than a known one."""
+        left = np.sort(self._distance[self._inside & self._standing])
+        least = max(PRESENT * np.count_nonzero(self._inside), 2)
+        found = [known]
+        while len(found) < SURFACES_MAX:
+            left = left[np.abs(left - found[-1]) > _gap(found[-1])]
+            counts = np.searchsorted(left, left + _gap(left)) - np.arange(left.size)
+            if counts.max(initial=0) < least:
+                break
+            first = counts.argmax()
+            found.append(float(left[first + counts[first] // 2]))
+        return found[1:]
+
+    def breadth(self, near: float) -> float:
+        """Return the share of the box between the background on both sides, at half its height."""
+        row = self._inside
+        if self._height is not None:
+            off_centre = np.abs(self._down - 0.5)
+            row = row & (off_centre <= off_centre[row].min(initial=1.0) + ROW)
+        # A nearer object may hide a part of it.
+        itself = self._standing & (self._distance < near + _gap(near) + self._half_width * near)
+        across, background = self._across[row & itself], self._across[row & ~itself]
+        if across.size < ROW_SAMPLES_MIN:
+            return 1.0
+        first, last = across.min(), across.max()
+        before, after = background[background < first], background[background > last]
+        left = (first + before.max()) / 2 if before.size else 0.0
+        right = (last + after.min()) / 2 if after.size else 1.0
+        return float(right - left)
+
+    def hidden(self, near: float) -> Flags:
+        """Return the edges outside of which there is something nearer than a distance."""
+        nearer = self._off_support(near) & (self._distance < near - _gap(near))
+        return self._edges & _present(self._outer, nearer, HIDING)
+
+    def _off_support(self, near: float) -> Flags:
+        """Return the measurements off the floor, and off the table on which an object may stand."""
+        itself = self._inside & (np.abs(self._distance - near) < _gap(near))
+        if self._height is None or not itself.any():
+            return self._standing
+        foot = np.quantile(self._height[itself], 0.02)
+        return self._standing & (np.abs(self._height - foot) > _floor(self._distance))
+
+
+def _present(bands: Flags, surface: Flags, share: float = PRESENT) -> Flags:
+    """Return in which bands a surface has more than a share of the measurements."""
+    return np.asarray((bands & surface).sum(axis=1) > share * bands.sum(axis=1))
+
+
+def _gap(distance: Distance) -> Distance:
+    return GAP_M + GAP_SHARE * distance
+
+
+def _floor(distance: Floats) -> Floats:
+    return FLOOR_M + FLOOR_SHARE * distance
