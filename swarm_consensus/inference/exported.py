@@ -82,7 +82,7 @@ def with_preprocessing(spec: Spec, metadata: Metadata, takes_bytes: bool) -> Spe
     :param takes_bytes: the input is uint8, so the model normalises by itself.
     """
     if metadata.fit is not None and 'fit' in spec.auto and not spec.crop:
-        spec = replace(spec, fit=metadata.fit, crop_fraction=metadata.crop_fraction)
+        spec = replace(spec, fit=metadata.fit, centre_crop=metadata.centre_crop)
     if metadata.resize is not None and 'resize' in spec.auto:
         spec = replace(spec, resize=metadata.resize)
     if metadata.color is not None and 'color' in spec.auto and spec.color is Color.RGB:

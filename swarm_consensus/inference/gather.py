@@ -129,8 +129,8 @@ def crop_window(
     if spec.fit is Fit.CROP:
         kept_rows = min(rows, columns * height / width)
         kept_columns = min(columns, rows * width / height)
-    fitting_rows = max(1, round(kept_rows * spec.crop_fraction))
-    fitting_columns = max(1, round(kept_columns * spec.crop_fraction))
+    fitting_rows = max(1, round(kept_rows * spec.centre_crop.fraction))
+    fitting_columns = max(1, round(kept_columns * spec.centre_crop.fraction))
     top += (rows - fitting_rows) // 2
     left += (columns - fitting_columns) // 2
     return top, left, fitting_rows, fitting_columns
@@ -146,16 +146,18 @@ def _centre_box(
     spec: Spec, rows: int, columns: int, height: int, width: int
 ) -> tuple[float, float, float, float]:
     """
-    Return left, top, right and bottom of the part that torchvision's Resize and CenterCrop keep.
+    Return left, top, right and bottom of the part that a classifier's library keeps.
 
-    They resize the whole image and then crop whole pixels, which are fractions of the original's.
+    It resizes the whole image and then crops whole pixels, which are fractions of the original's.
     """
-    down, across = height / rows / spec.crop_fraction, width / columns / spec.crop_fraction
+    centre = spec.centre_crop
+    down, across = height / rows / centre.fraction, width / columns / centre.fraction
     if spec.fit is Fit.CROP:
         down = across = max(down, across)
     # The addend keeps 234.99999 from becoming 234.
     resized_rows, resized_columns = int(rows * down + 1e-6), int(columns * across + 1e-6)
-    top, left = round((resized_rows - height) / 2), round((resized_columns - width) / 2)
+    margins = resized_rows - height, resized_columns - width
+    top, left = (margin // 2 if centre.rounds_down else round(margin / 2) for margin in margins)
     return (
         left * columns / resized_columns,
         top * rows / resized_rows,

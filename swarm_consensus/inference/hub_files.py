@@ -17,7 +17,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import config_labels
 from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.shapes import Sides
-from swarm_consensus.inference.spec import Activation, Color, Fit, Resize, Task
+from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, Resize, Task
 
 CONFIG, PREPROCESSOR = 'config.json', 'preprocessor_config.json'
 # Exports for the browser keep the model in this subdirectory.
@@ -111,7 +111,7 @@ def _from_timm(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
         height=height,
         width=width,
         fit=_TIMM_FITS[config.get('crop_mode', 'center')],
-        crop_fraction=_fraction(height, config.get('crop_pct') or 0.875),
+        centre_crop=CentreCrop(_fraction(height, config.get('crop_pct') or 0.875)),
         resize=_FILTERS[config.get('interpolation', 'bicubic')],
         pixels=PixelRange(1.0, tuple(map(float, config['mean'])), tuple(map(float, config['std']))),
     )
@@ -160,7 +160,8 @@ def _classifier_size(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
     elif share:
         fraction = _fraction(height, share)
     fit = Fit.CROP if keeps_aspect else Fit.STRETCH
-    return replace(metadata, height=height, width=width, fit=fit, crop_fraction=fraction)
+    centre = CentreCrop(fraction, rounds_down=True)
+    return replace(metadata, height=height, width=width, fit=fit, centre_crop=centre)
 
 
 def _height_and_width(size: Any) -> tuple[int, int]:

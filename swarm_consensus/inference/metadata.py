@@ -12,7 +12,7 @@ from typing import Any
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import UNUSED, labels_of
 from swarm_consensus.inference.shapes import Sides
-from swarm_consensus.inference.spec import Activation, Color, Fit, OutputKind, Resize
+from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, OutputKind, Resize
 from swarm_consensus.protocols.values import value
 
 # What training tools call the task of networks that answer with turned boxes.
@@ -59,7 +59,7 @@ class Metadata:
     :param multi_label: whether a box counts with each label above the threshold.
     :param class_count: number of classes according to a file beside the model.
     :param sides: how the input size follows the image, if the model leaves it free.
-    :param crop_fraction: see `Spec`; it goes with `fit`.
+    :param centre_crop: goes with `fit`.
     :param sources: names of the files beside the model that were read.
     """
 
@@ -76,7 +76,7 @@ class Metadata:
     class_count: int = 0
     sides: Sides | None = None
     fit: Fit | None = None
-    crop_fraction: float = 1.0
+    centre_crop: CentreCrop = CentreCrop()
     resize: Resize | None = None
     color: Color | None = None
     activation: Activation | None = None

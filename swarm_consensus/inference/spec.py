@@ -120,6 +120,20 @@ class OutputKind(Enum):
 
 
 @value
+class CentreCrop:
+    """
+    How the library of a classifier crops the centre of an image.
+
+    :param fraction: share of each side that is kept, after `fit`.
+    :param rounds_down: an odd margin is rounded down as in transformers, and not to even as in
+        torchvision. This one pixel can change a probability by 0.2.
+    """
+
+    fraction: float = 1.0
+    rounds_down: bool = False
+
+
+@value
 class Spec:
     """
     All that is declared about one model.
@@ -148,8 +162,7 @@ class Spec:
     :param activation: of a detector with separate outputs for boxes and scores; None: detect it.
     :param classes: the labels that a detector publishes; empty: all but the background.
     :param provider_options: `<provider>.<option>=<value>` each.
-    :param crop_fraction: share of each side that a centre crop keeps, after `crop` and `fit`. It
-        is not a parameter: it comes from the files of the model.
+    :param centre_crop: not a parameter: it comes from the files of the model.
     :param auto: the fields here that the user leaves to the model.
     """
 
@@ -185,7 +198,7 @@ class Spec:
     activation: Activation | None = None
     classes: tuple[str, ...] = ()
     provider_options: tuple[str, ...] = ()
-    crop_fraction: float = 1.0
+    centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
 
     @property

@@ -38,14 +38,18 @@ def picture() -> Image:
     return message
 
 
-def test_pictures_become_detections(ros_environment, processes, model):
-    """Boxes in pixels of the picture, and what is wrong with others in the diagnostics."""
-    parameters = {'task': 'detection', 'model': str(model), 'reliability': 'best_effort'}
+def start(processes, model: Path, **parameters):
+    parameters |= {'task': 'detection', 'model': str(model), 'reliability': 'best_effort'}
     command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1']
     for name, value in parameters.items():
         command += ['-p', f'{name}:={json.dumps(value)}']
-    node = processes.start(command, 'inference_node')
+    return processes.start(command, 'inference_node')
+
+
+def test_pictures_become_detections(ros_environment, processes, model):
+    """Boxes in pixels of the picture, and what is wrong with others in the diagnostics."""
+    node = start(processes, model)
     with NodeProbe('/robot_1') as probe:
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         detections = probe.collect(Detection2DArray, 'detections')
@@ -75,3 +79,30 @@ def test_pictures_become_detections(ros_environment, processes, model):
     assert status.level == DiagnosticStatus.WARN
     assert status.name == 'robot_1/inference_node: detection'
     assert 'a box lies outside the picture' in status.message
+
+
+def test_classes_a_guess_and_a_fallback(ros_environment, processes, tmp_path):
+    """Only the wanted label is published, and the diagnostics have both warnings."""
+    logits = np.full((1, 20, 3), -5.0, np.float32)
+    logits[0, 0, 0] = logits[0, 1, 1] = 2.0
+    boxes = np.tile(np.float32([0.5, 0.5, 0.2, 0.2]), (1, 20, 1))
+    model = answering_model(tmp_path / 'm.onnx', [1, 3, 32, 32], {'dets': boxes, 'labels': logits})
+    providers = ['TensorrtExecutionProvider', 'CPUExecutionProvider']
+    node = start(processes, model, labels=['ball', 'cone'], classes=['cone'], providers=providers)
+    with NodeProbe('/robot_1') as probe:
+        camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
+        detections = probe.collect(Detection2DArray, 'detections')
+        diagnostics = probe.collect(DiagnosticArray, '/diagnostics')
+        node.wait_for_output('scores read by a guess')
+
+        def warnings() -> list[str]:
+            statuses = [message.status[0] for message in diagnostics]
+            return [each.message for each in statuses if each.level == DiagnosticStatus.WARN]
+
+        def seen() -> bool:
+            camera.publish(picture())
+            return bool(detections and any('activation: sigmoid' in each for each in warnings()))
+
+        probe.wait_for(seen)
+    assert [each.results[0].hypothesis.class_id for each in detections[0].detections] == ['cone']
+    assert any(each.startswith('running on CPUExecutionProvider: Tensorrt') for each in warnings())

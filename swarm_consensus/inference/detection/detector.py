@@ -81,9 +81,10 @@ class Detector:
         opened = self._opened = OpenedModel(spec, content)
         self._session, source = opened.session, opened.source
         metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
-        self._metadata = metadata = replace(
-            metadata, activation=spec.activation or metadata.activation
-        )
+        labels = spec.labels or metadata.labels
+        # A config.json with another number of classes may belong to another model.
+        recorded = metadata.activation if metadata.class_count in (0, len(labels)) else None
+        self._metadata = metadata = replace(metadata, activation=spec.activation or recorded)
         declared = list(source.shape)
         self.batch = 1
         if len(declared) == 4 and isinstance(declared[0], int) and declared[0] > 1:
@@ -95,7 +96,6 @@ class Detector:
         self._set_input(pictures, picture_size(spec, shape))
         known = [output.name for output in self._session.get_outputs()]
         self._names = [spec.output] if spec.output else known
-        labels = spec.labels or metadata.labels
         layout = self.layout = recognise(
             self._first_run(spec), spec.detector, labels, metadata, *self._size
         )

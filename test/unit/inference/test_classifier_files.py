@@ -53,7 +53,7 @@ def load(
 
 def assert_input(model: Model, resized: tuple[int, int], resample: int, mean=MEAN, std=STD) -> None:
     """Compare with the libraries' steps: resize to a width and height, crop 32x32, normalise."""
-    left, top = (round((side - 32) / 2) for side in resized)
+    left, top = ((side - 32) // 2 for side in resized)
     image = Image.fromarray(IMAGE).resize(resized, resample).crop((left, top, left + 32, top + 32))
     model.preprocessor.write(pixels_of(IMAGE, Color.RGB))
     found = model.preprocessor.buffer[0].transpose(1, 2, 0) * std + mean
@@ -67,7 +67,7 @@ def assert_input(model: Model, resized: tuple[int, int], resample: int, mean=MEA
         ({'size': {'height': 32, 'width': 32}, 'resample': 3}, (32, 32), Image.BICUBIC),
         ({'size': 32, 'crop_pct': 0.875, 'resample': 3}, (52, 36), Image.BICUBIC),
         ({'size': {'shortest_edge': 45}, 'crop_size': 32}, (65, 45), Image.BILINEAR),
-        ({'size': 40, 'crop_size': 32, 'image_processor_type': 'DeiT'}, (40, 40), Image.BILINEAR),
+        ({'size': 39, 'crop_size': 32, 'image_processor_type': 'DeiT'}, (39, 39), Image.BILINEAR),
         ({'size': 32, 'crop_size': 20, 'do_center_crop': False}, (32, 32), Image.BILINEAR),
     ],
     ids=['vit', 'square', 'resnet', 'dinov2', 'deit', 'beit'],
@@ -95,10 +95,10 @@ def test_ultralytics(tmp_path):
 def test_parameters_override_the_files(tmp_path):
     files = {'config.json': TIMM}
     spec = load(tmp_path, files, fit='stretch', resize='nearest', input_width=16).spec
-    assert (spec.fit, spec.crop_fraction, spec.resize) == (Fit.STRETCH, 1.0, Resize.NEAREST)
+    assert (spec.fit, spec.centre_crop.fraction, spec.resize) == (Fit.STRETCH, 1.0, Resize.NEAREST)
     assert (spec.input_width, spec.input_height, spec.mean) == (16, 32, tuple(MEAN))
     spec = load(tmp_path, files, scale=1.0, crop=[0.0, 0.0, 0.5, 1.0]).spec
-    assert (spec.mean, spec.std, spec.fit, spec.crop_fraction) == ((), (), Fit.STRETCH, 1.0)
+    assert (spec.mean, spec.std, spec.fit, spec.centre_crop.fraction) == ((), (), Fit.STRETCH, 1)
 
 
 def test_a_model_that_takes_bytes_is_not_normalised(tmp_path):

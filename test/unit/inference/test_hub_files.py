@@ -89,6 +89,13 @@ def test_what_the_user_declares_comes_first(tmp_path):
     assert (spec.input_width, spec.input_height) == (32, 48)
 
 
+def test_the_model_type_settles_the_activation_only_for_its_own_classes(tmp_path):
+    write(tmp_path)
+    path = answering_model(tmp_path / 'model.onnx', OPEN, ANSWERS)
+    assert load(path).info.warnings == ()
+    assert 'guessed' in load(path, labels=['a', 'b', 'c', 'background']).info.warnings[0]
+
+
 def test_the_picture_fills_the_mask(tmp_path):
     """Older exports have a mask, of a size of its own, for where the picture is."""
     write(tmp_path)

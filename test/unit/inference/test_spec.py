@@ -56,7 +56,7 @@ def test_parameters_become_a_spec():
 
 def test_every_field_is_a_parameter_with_the_same_default():
     for field in fields(Spec):
-        if field.name in ('input', 'model', 'labels', 'crop_fraction', 'auto'):
+        if field.name in ('input', 'model', 'labels', 'centre_crop', 'auto'):
             continue
         default = PARAMETERS[field.name].default
         if default == 'auto' != getattr(field.default, 'value', ''):
