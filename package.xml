@@ -43,11 +43,10 @@
   <exec_depend>rmw_cyclonedds_cpp</exec_depend>
   <exec_depend>rmw_fastrtps_cpp</exec_depend>
 
-  <!-- requirements-ros.txt has what rosdep knows no key for. -->
+  <!-- requirements-ros.txt has what rosdep knows no key for, and says why onnxruntime is in neither. -->
   <exec_depend>python3-aiohttp</exec_depend>
   <exec_depend>python3-cryptography</exec_depend>
   <exec_depend>python3-numpy</exec_depend>
-  <exec_depend>python3-onnxruntime-pip</exec_depend>
   <exec_depend>python3-pil</exec_depend>
   <exec_depend>python3-rich</exec_depend>
   <exec_depend>python3-scipy</exec_depend>

@@ -16,7 +16,10 @@ Run as a program, it prints the lists that its arguments name:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from importlib.metadata import distributions
 import os
+import re
+import site
 import sys
 
 DEFAULT_DISTRIBUTION = 'kilted'
@@ -116,13 +119,17 @@ _RUNTIME = (
     'numpy >= 1.26',
     'onnx >= 1.15',
     'onnxruntime >= 1.17',
-    'pillow >= 10.0',
+    'pillow >= 10.1',
     'pynacl >= 1.5',
     'pyyaml >= 6.0',
     'rich >= 13.0',
     'scipy >= 1.11',
     'zstandard >= 0.22',
 )
+
+# Builds with an accelerator. They install into the same directory as `onnxruntime`, so pip would
+# overwrite them with it.
+_ACCELERATED = re.compile(r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|directml)')
 
 # Optional parts. `test` holds what builds the interfaces as well: tests run colcon.
 _EXTRAS: dict[str, tuple[str, ...]] = {
@@ -206,7 +213,22 @@ def build(ros: str) -> list[str]:
 
 def runtime(ros: str) -> list[str]:
     """Give what must be installed to run it."""
-    return [*_RUNTIME, *_ROS_RUNTIME[ros]]
+    onnxruntime = installed_onnxruntime()
+    needed = [re.sub(r'^onnxruntime(?= )', onnxruntime, line) for line in _RUNTIME]
+    return [*needed, *_ROS_RUNTIME[ros]]
+
+
+def installed_onnxruntime() -> str:
+    """Give the name of the accelerated onnxruntime in this environment, or else `onnxruntime`."""
+    # Not sys.path: pip removes the environment's directories from it while it builds a wheel.
+    directories = site.getsitepackages()
+    if sys.prefix == sys.base_prefix:
+        directories.append(site.getusersitepackages())
+    for each in distributions(path=directories):
+        name = (each.name or '').lower().replace('_', '-')
+        if _ACCELERATED.fullmatch(name):
+            return name
+    return 'onnxruntime'
 
 
 def extras(ros: str) -> dict[str, list[str]]:

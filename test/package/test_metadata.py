@@ -178,7 +178,9 @@ def test_every_import_of_the_package_is_a_dependency_for_rosdep_or_in_the_pip_li
     pip_list = (ROOT / 'requirements-ros.txt').read_text().splitlines()
     by_pip = names([line for line in pip_list if line and not line.startswith('#')])
     keys = {each.name for each in package.exec_depends}
-    key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml', 'onnxruntime': ''}
+    key_of = {'pillow': 'python3-pil', 'pyyaml': 'python3-yaml'}
+    # Installed by a command of its own, unless the robot has a build with an accelerator.
+    by_pip.add('onnxruntime')
     # For the demo, the simulation, its training and looking on only, which no robot runs; and for
     # language models, which no robot needs.
     extras = requirements.extras('kilted')
@@ -205,6 +207,22 @@ def test_the_pip_list_for_ros_asks_for_what_the_wheel_asks_for(requirements: Mod
     assert listed - {bound} <= set(requirements.runtime('kilted'))
 
 
+def test_no_requirement_replaces_an_accelerated_onnxruntime(
+    package: Package, requirements: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lines = (ROOT / 'requirements-ros.txt').read_text().splitlines()
+    assert 'onnxruntime' not in names([line for line in lines if line and line[0] != '#'])
+    assert not [each for each in package.exec_depends if 'onnxruntime' in each.name]
+    monkeypatch.setattr('site.getsitepackages', lambda: [str(tmp_path)])
+    monkeypatch.setattr('site.getusersitepackages', lambda: str(tmp_path))
+    assert 'onnxruntime' in names(requirements.runtime('kilted'))
+    installed = tmp_path / 'onnxruntime_gpu-1.20.0.dist-info'
+    installed.mkdir()
+    (installed / 'METADATA').write_text('Name: onnxruntime-gpu\nVersion: 1.20.0\n')
+    wanted = {name for name in names(requirements.runtime('kilted')) if 'onnxruntime' in name}
+    assert wanted == {'onnxruntime-gpu'}
+
+
 @pytest.mark.parametrize('folder', ['test', 'bench'])
 def test_what_tests_and_figures_import_is_set_up_for_them(
     requirements: ModuleType, folder: str
@@ -221,6 +239,9 @@ def test_what_tests_and_figures_import_is_set_up_for_them(
     # Skipped with the reason where they are not installed; packaging comes with pytest, and xdist
     # is what pytest-xdist brings.
     local |= {'launch', 'launch_ros', 'launch_testing', 'launch_testing_ros', 'packaging'}
+    local.add('rosidl_parser')  # comes with the generated messages
+    # export_hub_models.py runs in an environment that its test creates.
+    local |= {'huggingface_hub', 'skimage', 'timm', 'torch', 'transformers'}
     if 'pytest-xdist' in declared:
         local.add('xdist')
     missing = {
