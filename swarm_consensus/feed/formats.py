@@ -54,13 +54,16 @@ def open_source(path: Path, fps: float) -> Source:
     :param fps: frame rate of a directory of images.
     :raises FeedError: it is missing or damaged, or its library is not installed.
     """
+    try:
+        found = format_of(path)
+    except OSError as error:
+        raise FeedError(f'{path} cannot be read: {error.strerror}') from error
     if not path.exists():
         raise FeedError(f'{path}: no such file or directory')
     if path.suffix == '.bag':
         raise FeedError(
             f'{path} is a ROS 1 bag; convert it first: rosbags-convert --src {path} --dst DIRECTORY'
         )
-    found = format_of(path)
     if found is Format.RECORDING:
         require('rosbags', 'reading a recording')
         from swarm_consensus.feed.recording import Recording

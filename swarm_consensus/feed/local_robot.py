@@ -35,17 +35,19 @@ class LocalRobot:
         if not model.is_file():
             raise FeedError(f'{model}: no such file; --model takes an ONNX detector')
         self.name = f'feed_{os.getpid()}'
-        self._model = model
+        self._model = model.absolute()
         self._log: dict[str, deque[str]] = {}
         self._failure = ''
 
     def __enter__(self) -> Self:
         with ExitStack() as stack:
             directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='swarm_')))
+            # Images that wait for a slow detector must not be reported as missing.
+            detector = {'task': 'detection', 'model': str(self._model), 'input_timeout': 0.0}
             settings = {
                 'swarm': self.name,
                 'robots': [self.name],
-                'inference': [{'task': 'detection', 'model': str(self._model.absolute())}],
+                'inference': [detector],
                 'storage': {'folder': str(directory / 'state')},
             }
             (directory / 'swarm.yaml').write_text(yaml.safe_dump(settings))

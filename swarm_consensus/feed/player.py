@@ -43,6 +43,7 @@ class Player:
     :param rate: speed relative to real time.
     :param timeout_s: how long a robot may take to subscribe, or to answer an image.
     :ivar results: of each detector.
+    :ivar messages: how many were played.
     :ivar problems: the newest warning or error of each stage of the robots' perception.
     """
 
@@ -93,7 +94,7 @@ class Player:
                 start_s = time.monotonic() - skipped_ns / SECOND
             topics = [route.topic for route in routes[item.stream]]
             detectors = [each for each in self.results if each.consumer.sensor.topic in topics]
-            self._session.wait(start_s + item.time_ns / self._rate / SECOND - time.monotonic())
+            self._wait_until(start_s, item.time_ns)
             if every_frame:
                 self._wait_for(detectors)
             self._restamp(item, start_ns)
@@ -104,6 +105,9 @@ class Player:
             progress(item)
         if start_s is None:
             raise FeedError('the source has no messages')
+        if item.origin_ns is None and source.duration_ns:
+            # The last image lasts for its period too; otherwise a loop of one image has no pause.
+            self._wait_until(start_s, source.duration_ns)
         self._wait_for(self.results)
         for publisher in self._publishers.values():
             publisher.wait_for_all_acked(Duration(seconds=DELIVERY_S))
@@ -114,6 +118,9 @@ class Player:
 
         if not self._session.wait(self._timeout_s, subscribed):
             raise FeedError(f'{consumer.node} does not subscribe to {wanted.topic}')
+
+    def _wait_until(self, start_s: float, time_ns: int) -> None:
+        self._session.wait(start_s + time_ns / self._rate / SECOND - time.monotonic())
 
     def _wait_for(self, detectors: list[Results]) -> None:
         for each in detectors:

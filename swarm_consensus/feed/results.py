@@ -8,6 +8,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+from numpy.typing import NDArray
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.feed.messages import pixels_of
@@ -37,7 +38,7 @@ class Results:
     :ivar answered: number of images for which a result came.
     :ivar labels: for each label, the number of images in which it was found.
     :ivar newest: summary of the newest result.
-    :ivar writer: gets the newest image with its boxes when its result comes.
+    :ivar writer: gets each image that `wait` has waited for, with its boxes.
     """
 
     def __init__(self, session: Session, consumer: Consumer) -> None:
@@ -49,8 +50,9 @@ class Results:
         self._session = session
         # Used as an ordered set of stamps.
         self._unanswered: dict[int, None] = {}
-        # The newest image and its time in the source, until its result has come.
+        # The newest image and its time in the source until `wait` returns, and its result.
         self._pending: tuple[Any, int] | None = None
+        self._answer: Detection2DArray | None = None
         self._sent_s = self._slowest_s = 0.0
         self._status: StageStatus | None = None
         session.node.create_subscription(
@@ -63,7 +65,8 @@ class Results:
         self._unanswered[stamp_to_ns(image.header.stamp)] = None
         if len(self._unanswered) > UNANSWERED_MAX:
             del self._unanswered[next(iter(self._unanswered))]
-        self._pending, self._sent_s, self._status = (image, time_ns), time.monotonic(), None
+        self._pending, self._sent_s = (image, time_ns), time.monotonic()
+        self._answer = self._status = None
 
     def note_status(self, status: StageStatus) -> None:
         """Take in the diagnostic status of the detector."""
@@ -75,8 +78,11 @@ class Results:
 
         :raises FeedError: the detector rejects the image, or does not answer in time.
         """
+        if self._pending is None:
+            return
+        image, time_ns = self._pending
         deadline_s = time.monotonic() + timeout_s
-        while self._pending is not None:
+        while self._answer is None:
             left_s = deadline_s - time.monotonic()
             if left_s <= 0.0 or self._rejects():
                 within = '' if self._rejects() else f' within {timeout_s:g} s (--timeout)'
@@ -86,8 +92,11 @@ class Results:
                     f'{self.consumer.sensor.topic}{within}{reason}'
                 )
             patience_s = min(left_s, max(RESEND_S, RESEND_FACTOR * self._slowest_s))
-            if not self._session.wait(patience_s, lambda: not self._pending or self._rejects()):
-                resend(self._pending[0])
+            if not self._session.wait(patience_s, lambda: self._answer or self._rejects()):
+                resend(image)
+        self._pending = None
+        if self.writer is not None:
+            self.writer.write(self._drawn(image, self._answer), time_ns)
 
     def _rejects(self) -> bool:
         return self._status is not None and self._status.level == ERROR
@@ -97,23 +106,29 @@ class Results:
         if stamp_ns not in self._unanswered:
             return  # The image was sent twice, or by another publisher.
         del self._unanswered[stamp_ns]
-        found = [each for each in message.detections if each.results]
-        labels = [each.results[0].hypothesis.class_id for each in found]
-        scores = [each.results[0].hypothesis.score for each in found]
+        labels, scores = _labels_and_scores(message)
         self.answered += 1
         self.labels.update(dict.fromkeys(labels, 1))
         self.newest = summary(labels, scores)
-        if self._pending is None or stamp_to_ns(self._pending[0].header.stamp) != stamp_ns:
-            return
-        (image, time_ns), self._pending = self._pending, None
-        self._slowest_s = max(self._slowest_s, time.monotonic() - self._sent_s)
-        if self.writer is not None:
-            # A label keeps its number, and so its colour, for the whole video.
-            known = list(self.labels)
-            classes = np.array([known.index(label) for label in labels], np.intp)
-            corners = np.array([_corners(each.bbox) for each in found], np.float32).reshape(-1, 4)
-            boxes = Boxes(corners, np.array(scores), classes)
-            self.writer.write(draw(pixels_of(image), boxes, known), time_ns)
+        if self._pending is not None and stamp_to_ns(self._pending[0].header.stamp) == stamp_ns:
+            self._answer = message
+            self._slowest_s = max(self._slowest_s, time.monotonic() - self._sent_s)
+
+    def _drawn(self, image: Any, answer: Detection2DArray) -> NDArray[np.uint8]:
+        labels, scores = _labels_and_scores(answer)
+        # A label keeps its number, and so its colour, for the whole video.
+        known = list(self.labels)
+        boxes = Boxes(
+            np.array([_corners(each.bbox) for each in answer.detections]).reshape(-1, 4),
+            np.array(scores),
+            np.array([known.index(label) for label in labels], np.intp),
+        )
+        return draw(pixels_of(image), boxes, known)
+
+
+def _labels_and_scores(message: Detection2DArray) -> tuple[list[str], list[float]]:
+    best = [each.results[0].hypothesis for each in message.detections]
+    return [each.class_id for each in best], [each.score for each in best]
 
 
 def _corners(box: Any) -> tuple[float, float, float, float]:

@@ -7,7 +7,7 @@ after they have a publisher.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 import os
 import time
 from typing import Any
@@ -17,7 +17,7 @@ from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.parameter import parameter_value_to_python
 
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
-from swarm_consensus.composition.picture_topics import beside, camera_info_topic
+from swarm_consensus.composition.picture_topics import camera_info_topic, places_topic
 from swarm_consensus.feed.routes import Consumer, Input, resolved
 from swarm_consensus.feed.session import NODE, Session
 from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Role
@@ -33,6 +33,7 @@ SENSORS = {
     InputKind.COMPRESSED_IMAGE: (Role.IMAGE, COMPRESSED_IMAGE),
     InputKind.LASER_SCAN: (Role.SCAN, 'sensor_msgs/msg/LaserScan'),
 }
+RANGES = {'depth': Role.DEPTH, 'scan': Role.SCAN, 'cloud': Role.CLOUD}
 # Discovery counts as complete when no further node has appeared for this long.
 QUIET_S = 2.0
 LOOK_S = 0.25
@@ -127,8 +128,9 @@ def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
             Input(Role.CAMERA_INFO, resolved(camera_info_topic(values), base)),
             Input(Role.TF, in_graph(moving, TF_MESSAGE, 'tf'), needed=False),
             Input(Role.TF_STATIC, in_graph(static, TF_MESSAGE, 'tf_static'), needed=False),
-            *_range_inputs(values, topic, base),
         ]
+        if values['places'] in RANGES:
+            others.append(Input(RANGES[values['places']], resolved(places_topic(values), base)))
     detects = values.get('task') == 'detection'
     return Consumer(
         robot=values['robot'] or base.rpartition('/')[2],
@@ -138,18 +140,6 @@ def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
         detections=in_graph(published, DETECTIONS, 'detections') if detects else '',
         sim_time=values['use_sim_time'],
     )
-
-
-def _range_inputs(values: Mapping[str, Any], images: str, namespace: str) -> list[Input]:
-    defaults = {
-        'depth': (Role.DEPTH, beside(images, 'depth/image_raw')),
-        'scan': (Role.SCAN, 'scan'),
-        'cloud': (Role.CLOUD, 'points'),
-    }
-    if values['places'] not in defaults:
-        return []
-    role, topic = defaults[values['places']]
-    return [Input(role, resolved(values['places_topic'] or topic, namespace))]
 
 
 def _parameters(session: Session, node: str) -> dict[str, Any]:

@@ -21,7 +21,7 @@ from swarm_testing.manual import examples
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
-from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.processes import ProcessGroup
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
@@ -38,19 +38,20 @@ SIZE = 64
 PATIENT = ('--wait', str(WAIT_S), '--timeout', str(WAIT_S))
 
 
-def start_swarm(processes: ProcessGroup, directory: Path, *robots: str) -> Process:
+def start_swarm(
+    processes: ProcessGroup, directory: Path, *robots: str, tracks: bool = False
+) -> None:
     """Start robots whose detector always finds a ball in the middle; each has its own settings."""
     found = np.array([[(20, 20, 44, 44, 0.9, 0)]], np.float32)
     properties = {'names': "{0: 'ball'}", 'end2end': 'True'}
     answering_model(directory / 'm.onnx', [1, 3, SIZE, SIZE], {'output0': found}, properties)
-    lines = ['swarm: fed', 'robots:']
+    lines = ['swarm: fed', f'consensus: {{tracks: {str(tracks).lower()}}}', 'robots:']
     for number, settings in enumerate(robots, 1):
         inference = f'[{{task: detection, model: m.onnx, {settings}}}]'
         lines.append(f'  - {{name: r{number}, inference: {inference}}}')
     (directory / 'swarm.yaml').write_text('\n'.join(lines))
     up = processes.start([*COMMAND, 'up', str(directory / 'swarm.yaml')], 'swarm up')
     up.wait_for_output('ready after')
-    return up
 
 
 def detector_row(robot: str, wanted: str) -> str:
@@ -130,7 +131,7 @@ def transform(parent: str, child: str, stamp_ns: int, x: float) -> TransformStam
 
 
 def drive() -> Iterator[tuple[str, int, Any]]:
-    """A robot drives at 1 m/s towards a wall at x = 5 m; its sensors are on simulated time."""
+    """A robot drives at 1 m/s towards a board at x = 5 m; its sensors are on simulated time."""
     logged_ns, start_ns = 1_700_000_000 * SECOND, 50 * SECOND
     optical = transform('base_link', 'camera', 0, 0.0)
     turn = optical.transform.rotation
@@ -147,7 +148,8 @@ def drive() -> Iterator[tuple[str, int, Any]]:
         depth = Image(height=SIZE, width=SIZE, encoding='32FC1', step=4 * SIZE)
         depth.data = array('B', np.full((SIZE, SIZE), 5.0 - x, np.float32).tobytes())
         scan = LaserScan(angle_min=-0.3, angle_max=0.3, angle_increment=0.01, range_max=10.0)
-        scan.ranges = ((5.0 - x) / np.cos(np.linspace(-0.3, 0.3, 61))).tolist()
+        angles = np.linspace(-0.3, 0.3, 61)
+        scan.ranges = np.where(abs(angles) < 0.12, (5.0 - x) / np.cos(angles), np.inf).tolist()
         points = np.insert(across, 0, 5.0 - x, axis=1).astype(np.float32)
         cloud = PointCloud2(height=1, width=len(points), fields=fields, point_step=12)
         cloud.row_step, cloud.data = points.nbytes, array('B', points.tobytes())
@@ -163,12 +165,12 @@ def drive() -> Iterator[tuple[str, int, Any]]:
             yield topic, logged_ns + time_ns, message
 
 
-def test_a_recording_gives_places_by_depth_scan_and_cloud(processes, tmp_path):
+def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
     ways = ('depth', 'scan', 'cloud')
-    start_swarm(processes, tmp_path, *(f'places: {way}, places_frame: map' for way in ways))
+    start_swarm(processes, tmp_path, *(f'places: {way}' for way in ways), tracks=True)
     bag = write_bag(tmp_path / 'bag', drive())
     with NodeProbe('/') as probe:
-        located = [probe.collect(Detection3DArray, f'/r{n}/detections_3d') for n in (1, 2, 3)]
+        located = [probe.collect(Detection3DArray, f'/r{n}/tracks') for n in (1, 2, 3)]
         odometry = probe.collect(Odometry, '/r1/odom')
         before_ns = time.time_ns()
         words = ['feed', str(bag), '--robots', 'r1,r2,r3', '--loop', *PATIENT]
@@ -178,11 +180,12 @@ def test_a_recording_gives_places_by_depth_scan_and_cloud(processes, tmp_path):
     for line in ('/registered -> /r1/depth/image_raw', '/lidar -> /r2/scan', '/tf -> /r3/tf'):
         assert line in feeding.output
     for messages in located:
-        assert before_ns < stamp_to_ns(messages[0].header.stamp) < time.time_ns()
-        # The wall stands still only if depth and transforms kept their times relative to images.
-        walls = [m.detections[0].results[0].pose.pose.position.x for m in messages if _has(m)]
-        assert 4.9 < np.median(walls) < 5.6
-        assert np.percentile(np.abs(walls - np.median(walls)), 80) < 0.2
+        assert messages[-1].header.frame_id == 'map'
+        assert before_ns < stamp_to_ns(messages[-1].header.stamp) < time.time_ns()
+        # The board stands still only if depth and transforms kept their times relative to images.
+        xs = [m.detections[0].results[0].pose.pose.position.x for m in messages if _has(m)]
+        assert 4.9 < np.median(xs) < 5.8  # Its centre is assumed behind its face.
+        assert np.percentile(np.abs(xs - np.median(xs)), 80) < 0.2
 
 
 def _has(message: Detection3DArray) -> bool:
