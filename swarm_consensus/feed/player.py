@@ -114,7 +114,7 @@ class Player:
 
     def _wait_for_subscription(self, consumer: Consumer, wanted: Input) -> None:
         def subscribed() -> bool:
-            return self._publishers[wanted.topic].get_subscription_count() > 0
+            return bool(self._publishers[wanted.topic].get_subscription_count())
 
         if not self._session.wait(self._timeout_s, subscribed):
             raise FeedError(f'{consumer.node} does not subscribe to {wanted.topic}')
