@@ -141,7 +141,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'threadpoolctl >= 3.2',
     ),
     # `swarm feed`: video files and webcams, recordings.
-    'feed': ('av >= 14', 'rosbags >= 0.11'),
+    'feed': ('av >= 18', 'rosbags >= 0.11'),
     # `swarm log export` to Kafka.
     'kafka': ('confluent-kafka >= 2.16',),
     # Memories that are found by their meaning; 1.0 has another interface.
@@ -150,7 +150,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
     'test': (
-        'av >= 14',
+        'av >= 18',
         'colcon-bash >= 0.5',
         'colcon-cmake >= 0.2.28',
         'colcon-library-path >= 0.2.1',
