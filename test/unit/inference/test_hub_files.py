@@ -91,7 +91,8 @@ def test_what_the_user_declares_comes_first(tmp_path):
 
 def test_the_model_type_settles_the_activation_only_for_its_own_classes(tmp_path):
     write(tmp_path)
-    path = answering_model(tmp_path / 'model.onnx', OPEN, ANSWERS)
+    mostly_background = {name: answer[:, [0, 1, 1]] for name, answer in ANSWERS.items()}
+    path = answering_model(tmp_path / 'model.onnx', OPEN, mostly_background)
     assert load(path).info.warnings == ()
     assert 'guessed' in load(path, labels=['a', 'b', 'c', 'background']).info.warnings[0]
 

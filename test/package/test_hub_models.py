@@ -1,0 +1,91 @@
+"""
+Real models give the results of their own libraries, with nothing but their path in swarm.yaml.
+
+The test installs PyTorch into a temporary environment (6 GB), and downloads the models by name.
+SWARM_CONSENSUS_TORCH_PYTHON names an interpreter that already has `TOOLS`.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+import re
+import shutil
+
+import numpy as np
+from PIL import Image
+import pytest
+from swarm_testing.scratch_environment import run, scratch_python
+
+from swarm_consensus.cli.main import main
+from swarm_consensus.composition.swarm_file import load_swarm
+
+pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
+
+# torchvision only imports beside the torch that it was built for.
+TOOLS = ('torch==2.14.1', 'torchvision==0.29.1', 'transformers', 'timm', 'onnx', 'scikit-image')
+DETECTION = re.compile(r'sees (\S+) (.+), pixels (\d+), (\d+) to (\d+), (\d+)')
+SCORE_TOLERANCE, BOX_TOLERANCE_PX = 0.03, 2.0
+
+
+@pytest.fixture(scope='module')
+def exports(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
+    directory, tools = tmp_path_factory.mktemp('exports'), tmp_path_factory.mktemp('torch')
+    try:
+        python = os.environ.get('SWARM_CONSENSUS_TORCH_PYTHON') or scratch_python(tools, *TOOLS)
+        run(python, repository / 'test' / 'support' / 'export_hub_models.py', directory)
+    finally:
+        shutil.rmtree(tools)
+    return directory
+
+
+def check(file: Path, photo: Path, capsys: pytest.CaptureFixture[str]) -> str:
+    """Return the output of `swarm check --picture`, which must have no warning."""
+    assert main(['check', str(file), '--picture', str(photo)]) == 0
+    output = capsys.readouterr()
+    assert 'model.onnx' not in output.err
+    return output.out
+
+
+def test_detr_agrees_with_transformers(exports, capsys, figure):
+    file = exports / 'detr' / 'swarm.yaml'
+    file.write_text('swarm: real\nrobots: 1\ninference: [{task: detection, model: model.onnx}]\n')
+    errors = []
+    for photo, expected in json.loads((file.parent / 'expected.json').read_text()).items():
+        lines = re.findall(DETECTION, check(file, exports / photo, capsys))
+        ours = [(label, float(score), np.array(box, float)) for score, label, *box in lines]
+        # The expected results go below our threshold, so that each of ours has a counterpart.
+        assert len(ours) >= sum(score > 0.25 + SCORE_TOLERANCE for _, score, _ in expected), photo
+        size = Image.open(exports / photo).size * 2
+        for label, score, box in ours:
+            distance, difference, match = min(
+                (np.abs(np.clip(each[2], 0, size) - box).max(), abs(each[1] - score), each)
+                for each in expected
+                if each[0] == label
+            )
+            expected.remove(match)
+            assert distance <= BOX_TOLERANCE_PX and difference <= SCORE_TOLERANCE, (photo, match)
+            errors.append((distance, difference))
+        assert all(score <= 0.25 + SCORE_TOLERANCE for _, score, _ in expected), photo
+    assert len(errors) >= 10
+    distance, difference = np.max(errors, axis=0)
+    figure(f'DETR: {len(errors)} boxes within {distance:.1f} px, scores within {difference:.3f}')
+
+
+@pytest.mark.parametrize('model', ['timm_resnet', 'transformers_resnet'])
+def test_a_classifier_agrees_with_its_library(exports, model, capsys, figure):
+    file = exports / model / 'swarm.yaml'
+    file.write_text(
+        'swarm: real\nrobots: 1\ninference: [{subject: thing, model: model.onnx}]\n'
+        'subjects:\n  thing:\n'
+    )
+    labels = load_swarm(file).subjects['thing']['labels']
+    assert len(labels) == 1000 and labels[517] == 'crane (517)'
+    differences = []
+    for photo, expected in json.loads((file.parent / 'expected.json').read_text()).items():
+        ours = re.findall(r'sees (\S+) (.+)', check(file, exports / photo, capsys))
+        assert ours[0][1] == labels[np.argmax(expected)], photo
+        differences += [abs(float(share) - expected[labels.index(label)]) for share, label in ours]
+    assert max(differences) <= SCORE_TOLERANCE
+    figure(f'{model}: probabilities within {max(differences):.3f}')
