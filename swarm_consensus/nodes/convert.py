@@ -189,7 +189,7 @@ def status_from_message(message: SwarmStatusMessage) -> RobotStatus:
         from_message(
             Peer,
             peer,
-            silence_ns=round(peer.silence * 1e9) if peer.silence >= 0 else -1,
+            silence_ns=round(peer.silence * 1e9) if 0 <= peer.silence < math.inf else -1,
             state=State(peer.state) if peer.state else None,
         )
         for peer in message.peers

@@ -9,12 +9,14 @@ else is logged with its traceback.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 import inspect
 import traceback
 from typing import Any, ClassVar
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.lifecycle import LifecycleNode, LifecycleState, TransitionCallbackReturn
+from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.nodes.dds_writes import retry_writes
 from swarm_consensus.nodes.host_addresses import AddressWatch, host_addresses, reaches_out
@@ -29,6 +31,8 @@ ERROR = TransitionCallbackReturn.ERROR
 # Exit code of a process that a restart would not help: something must be changed first.
 EXIT_CONFIGURATION = 2
 _SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
+# The seconds of a stamp have 32 bits. A day is left for the stamps that lie ahead of the clock.
+CLOCK_S_MAX = 2**31 - 86_400
 
 
 class StartError(Exception):
@@ -86,6 +90,24 @@ class ManagedNode(LifecycleNode):
         if inspect.iscoroutinefunction(service.callback) and not RCLPY_PARKS:
             park_service(service, self)
         return service
+
+    def create_subscription(
+        self, msg_type: Any, topic: str, callback: Any, *arguments: Any, **options: Any
+    ) -> Any:
+        """Create a subscription. rclpy also calls this, for /clock with `use_sim_time`."""
+        if msg_type is Clock and not options.get('raw'):
+            callback = partial(self._take_clock, topic, callback)
+        return super().create_subscription(msg_type, topic, callback, *arguments, **options)
+
+    def _take_clock(self, topic: str, take: Callable[[Clock], object], message: Clock) -> None:
+        """Drop a time that rclpy cannot represent; it would raise an exception."""
+        seconds = message.clock.sec
+        if 0 <= seconds <= CLOCK_S_MAX:
+            take(message)
+        else:
+            self.get_logger().warning(
+                f'ignoring the invalid time {seconds} s on {topic}', throttle_duration_sec=10.0
+            )
 
     async def refusal(self) -> str:
         """Return why this node takes no goals now; '' where it does."""

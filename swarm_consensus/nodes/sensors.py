@@ -55,14 +55,16 @@ def sensor_for(model: Network) -> Sensor:
 
 
 def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
-    """Return the stamp of a message, None where it has none above 0, and its frame_id."""
+    """Return the stamp of a message, None where it has no valid one above 0, and its frame_id."""
     header = getattr(message, 'header', None)
     if header is None:
         return None, ''
     stamp = header.stamp
     # A negative one is no time either, whatever the driver meant by it.
     set_by_driver = stamp.sec > 0 or (stamp.sec == 0 and stamp.nanosec > 0)
-    return (stamp if set_by_driver else None), header.frame_id
+    # With more than a second in `nanosec`, the time may not fit a normalized stamp.
+    fits = stamp.sec + stamp.nanosec // 1_000_000_000 < 2**31
+    return (stamp if set_by_driver and fits else None), header.frame_id
 
 
 def read_image(message: Any, pixels_max: int) -> Pixels:

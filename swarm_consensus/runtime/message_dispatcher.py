@@ -34,7 +34,7 @@ from swarm_consensus.runtime.wire import FORMATS, NAMED_ONLY
 from swarm_consensus.transport.codec import Unknown
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameHeader, TrafficClass
-from swarm_consensus.transport.guard import Contact, Guard, Receipt, Verdict
+from swarm_consensus.transport.guard import NAME_CHARACTERS_MAX, Contact, Guard, Receipt, Verdict
 
 _NAMED_ONLY = NAMED_ONLY | {Presence}
 # An Enum is slow to give its members, and each frame passes here.
@@ -185,6 +185,9 @@ class MessageDispatcher:
 
     def _stranger(self, robot: str, now_ns: int) -> None:
         """Tell a robot that nobody here listens to it."""
+        if len(robot) > NAME_CHARACTERS_MAX:
+            # No robot has such a name, and no message can hold it. The guard has counted the frame.
+            return
         self._admission.stranger(robot)
         if self._members.probing or not self._formats.allows(FORMATS[NotNamed]):
             return

@@ -134,7 +134,12 @@ class GazeboNode(WorldNode):
         self._bodies.add_truth(robot, _seconds(message.header.stamp), pose)
 
     def _on_transforms(self, data: bytes) -> None:
-        for step in steps_from_serialized(data):
+        try:
+            steps = steps_from_serialized(data)
+        except PerceptionError as error:
+            self.get_logger().warning(str(error), throttle_duration_sec=10.0)
+            return
+        for step in steps:
             robot = self._odom_frames.get(step.parent)
             if robot and math.isfinite(sum(step.translation) + sum(step.rotation)):
                 pose = step.translation[0], step.translation[1], _yaw(*step.rotation)
