@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from fractions import Fraction
+import os
 from pathlib import Path
 import threading
 import time
@@ -147,6 +148,9 @@ def check_output(path: Path, source: Path) -> None:
         raise FeedError(f'{path} is the source; give the output another name')
     if not path.absolute().parent.is_dir():
         raise FeedError(f'{path} cannot be written: there is no directory {path.parent}')
+    # The encoder opens the file only after many frames, which may take long.
+    if path.is_dir() or not os.access(path if path.exists() else path.parent, os.W_OK):
+        raise FeedError(f'{path} cannot be written: it is a directory, or permission is denied')
 
 
 class VideoWriter:

@@ -214,6 +214,8 @@ def test_a_wrong_output_or_model_is_refused_before_anything_runs(tmp_path, video
     assert 'is the source' in error_of(video, '-o', video)
     assert 'must end with .mp4' in error_of(video, '-o', tmp_path / 'out.txt')
     assert 'there is no directory' in error_of(video, '-o', tmp_path / 'none' / 'out.mp4')
+    (tmp_path / 'old.mp4').mkdir()
+    assert 'it is a directory' in error_of(video, '-o', tmp_path / 'old.mp4')
     assert 'none.onnx: no such file' in error_of(video, '--model', tmp_path / 'none.onnx')
 
 
