@@ -20,6 +20,7 @@ import numpy as np
 from bench import objects_cost, objects_latency, objects_mates, objects_odometry
 from bench.objects_data import ROBOTS, Floats, Recording, read
 from bench.objects_robots import CLASSES, NAMES, Moment, Radio, Robot, moments, run
+from bench.objects_variations import EXAMINED, HELD_OUT
 from bench.rows import row
 from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.object_map.object_map import Objects
@@ -125,14 +126,20 @@ def rows() -> list[dict[str, Any]]:
     recordings = [read(archive) for archive in archives]
     found = objects_cost.rows() + objects_latency.rows()
     for archive, recording in zip(archives, recordings, strict=True):
-        # Without true poses robots have their odometry, and no common frame.
-        if recording.truth:
-            figures = _recorded(recording)
-        else:
-            figures = objects_odometry.rows(recording, SEED)
+        figures = _recorded(recording) if recording.truth else []
+        figures += _by_odometry(recording)
         name = archive.name.partition('.')[0]
         found += [each | {'name': f'{name}: {each["name"]}'} for each in figures]
     return found
+
+
+def _by_odometry(recording: Recording) -> list[dict[str, Any]]:
+    """Return the figures without true poses: of the whole recording, and of its variations."""
+    variations = [each for each in (*EXAMINED, *HELD_OUT) if each.fits(recording)]
+    with ProcessPoolExecutor(PROCESSES) as pool:
+        whole = pool.submit(objects_odometry.rows, recording, SEED)
+        varied = pool.map(partial(objects_odometry.varied_rows, recording, SEED), variations)
+        return sum(varied, whole.result())
 
 
 def _recorded(recording: Recording) -> list[dict[str, Any]]:

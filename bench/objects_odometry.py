@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from bench.objects_data import ROBOTS, Floats, Recording
+from bench.objects_data import Floats, Recording
 from bench.objects_robots import (
     CLASSES,
     DETECTED,
@@ -29,6 +29,7 @@ from bench.objects_robots import (
     Robot,
     exchange,
 )
+from bench.objects_variations import Variation
 from bench.rows import row
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import rotation
@@ -45,7 +46,6 @@ from swarm_consensus.perception.object_map.alignment import (
     align,
     fitted,
 )
-from swarm_consensus.perception.object_map.association import AssociationSettings
 from swarm_consensus.perception.object_map.matching import Objects
 from swarm_consensus.perception.object_map.object_map import MapSettings
 
@@ -61,7 +61,7 @@ NOTHING = LandmarkSlam(SlamSettings()).tracks(0)
 # Frames can be aligned by so many landmarks that two robots have seen.
 COMMON_MIN = 5
 FOUND_M = 1.0
-ERROR_GOAL_CM, ALIGNED_GOAL_S = 25.0, 60.0
+ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL = 25.0, 60.0, 2
 
 
 class Wanderer:
@@ -148,12 +148,7 @@ class Wanderer:
 
 def map_settings(robot: str) -> MapSettings:
     """Return what a robot knows of itself and its surroundings."""
-    return MapSettings(
-        robot,
-        tuple(NAMES.values()),
-        association=AssociationSettings(robot_error=0.15, density=0.1),
-        sight=Sight(DETECTED, 2.0),
-    )
+    return MapSettings(robot, tuple(NAMES.values()), sight=Sight(DETECTED))
 
 
 def step(robot: Robot, wanderer: Wanderer, time_s: float) -> Located | None:
@@ -174,8 +169,9 @@ def step(robot: Robot, wanderer: Wanderer, time_s: float) -> Located | None:
 
 def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
     """Return how well all robots know the landmarks in the end, and how soon they came together."""
-    robots = [Robot(number, seed, map_settings(NAMES[number])) for number in ROBOTS]
-    wanderers = [Wanderer(recording, number, seed) for number in ROBOTS]
+    numbers = sorted(recording.measurements)
+    robots = [Robot(number, seed, map_settings(NAMES[number])) for number in numbers]
+    wanderers = [Wanderer(recording, number, seed) for number in numbers]
     begin = max(float(table[0, 0]) for table in recording.odometry.values())
     end = max(float(table[-1, 0]) for table in recording.measurements.values())
     common: dict[int, float] = {}
@@ -198,10 +194,12 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
         0 if each is None else len(each) - found[place][0]
         for place, each in enumerate(robot.map.objects() for robot in robots)
     )
-    late = max(aligned.get(place, end) - since for place, since in common.items())
+    late = max((aligned.get(place, end) - since for place, since in common.items()), default=0.0)
     plain = [_plain(wanderer, recording) for wanderer in wanderers]
+    least = min(each[0] for each in found)
+    visible = recording.landmarks.keys() & {subject for each in wanderers for subject in each.plain}
     return [
-        row('own frames, landmarks found', min(each[0] for each in found), 'of 15', 'higher', 15),
+        row('own frames, landmarks found', least, f'of {len(visible)}', 'higher', len(visible)),
         row(
             'own frames, RMSE',
             max(each[1] for each in found),
@@ -210,9 +208,15 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
             peer='odometry alone',
             peer_value=max(plain),
         ),
-        row('own frames, ghosts', ghosts, 'objects'),
+        row('own frames, ghosts', ghosts, 'objects', goal=GHOSTS_GOAL),
         row('own frames, aligned after common sight', late, 's', goal=ALIGNED_GOAL_S),
     ]
+
+
+def varied_rows(recording: Recording, seed: int, variation: Variation) -> list[dict[str, Any]]:
+    """Return the `rows` of a variation of a recording."""
+    found = rows(variation.of(recording), seed)
+    return [each | {'name': f'{variation}: {each["name"]}'} for each in found]
 
 
 def _fit(objects: Objects | None, recording: Recording) -> tuple[int, float]:
