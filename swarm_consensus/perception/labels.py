@@ -43,10 +43,6 @@ class LabelTable:
                 result[row, self._columns.get(name, 0)] += score
         return np.asarray(result / np.maximum(result.sum(axis=1, keepdims=True) / SCORE_MAX, 1.0))
 
-    def likelihoods(self, detections: Sequence[Mapping[str, float]]) -> Floats:
-        """Return `likelihoods_of` the scores of detections."""
-        return self.likelihoods_of(self.scores(detections))
-
     def likelihoods_of(self, scores: Floats) -> Floats:
         """Return how likely each label makes detections with these scores, for association."""
         shares = scores / scores.sum(axis=1, keepdims=True)
@@ -61,6 +57,3 @@ def _probabilities(scores: Mapping[str, float]) -> Mapping[str, float]:
     shares = {name: score / best if best else 1.0 for name, score in scores.items()} or {'': 1.0}
     total = sum(shares.values())
     return {name: SCORE_UNKNOWN * share / total for name, share in shares.items()}
-
-
-LabelEvidence = LabelTable

@@ -76,6 +76,23 @@ def rotation(heading: float) -> Floats:
     return np.array([[cosine, -sine], [sine, cosine]])
 
 
+def _rigid(places: Floats) -> Floats:
+    """Return the derivative of places [n, 2] by a shift and a turn about the origin: [2 n, 3]."""
+    motion = np.zeros((places.size, 3))
+    motion[0::2, 0] = motion[1::2, 1] = 1.0
+    motion[0::2, 2], motion[1::2, 2] = -places[:, 1], places[:, 0]
+    return motion
+
+
+def _fit(motion: Floats, weights: Floats) -> Floats:
+    """Return the matrix that fits a shift and a turn to displacements; `motion` from `_rigid`."""
+    weighted = motion * weights[:, None]
+    held = weighted.T @ motion
+    # Things that all stand in one place, as on a table, hold no heading.
+    held += SMALL * np.trace(held) * np.eye(3)
+    return np.asarray(np.linalg.solve(held, weighted.T))
+
+
 class LandmarkFilter:
     """The state of one robot, in a frame that begins where it did."""
 
@@ -124,23 +141,15 @@ class LandmarkFilter:
             return np.asarray(whole)
         middle = self.places.mean(axis=0)
         # What shifting and turning the frame does to each.
-        together = np.zeros((3 + 2 * count, 3))
-        together[2, 2] = 1.0
-        for first, places in ((0, self._mean[None, :2]), (3, self.places)):
-            x, y = (places - middle).T
-            shifted = together[first : first + 2 * len(places)]
-            shifted[0::2, 0] = shifted[1::2, 1] = 1.0
-            shifted[0::2, 2], shifted[1::2, 2] = -y, x
+        together = np.vstack(
+            (_rigid(self._mean[None, :2] - middle), (0.0, 0.0, 1.0), _rigid(self.places - middle))
+        )
         found = whole
         # The second time, those that are known well hold the frame.
         for _ in range(2):
             spread = np.diagonal(found)[3:].reshape(-1, 2).sum(axis=1) + LEAST_M**2
-            weighted = together[3:] / np.repeat(spread, 2)[:, None]
-            held = weighted.T @ together[3:]
-            # Things that all stand in one place, as on a table, hold no heading.
-            held += SMALL * np.trace(held) * np.eye(3)
             left = np.eye(len(whole))
-            left[:, 3:] -= together @ np.linalg.solve(held, weighted.T)
+            left[:, 3:] -= together @ _fit(together[3:], 1.0 / np.repeat(spread, 2))
             found = left @ whole @ left.T
         return np.asarray(found)
 
@@ -175,7 +184,11 @@ class LandmarkFilter:
         covariance[:BASE] = jacobian @ covariance[:BASE]
         covariance[:, :BASE] = covariance[:, :BASE] @ jacobian.T
         covariance[(0, 1), (0, 1)] += error.way**2 * step.way
-        covariance[2, 2] += error.turn**2 * step.turned + error.drift**2 * step.way
+        # The heading drifts all along the way, so its error also moves the robot sideways.
+        heading_variance = error.turn**2 * step.turned + error.drift**2 * step.way
+        lever = np.array([-y / 2.0, x / 2.0, 1.0])
+        covariance[:3, :3] += heading_variance * np.outer(lever, lever)
+        covariance[:2, :2] += heading_variance * np.outer(lever[:2], lever[:2]) / 3.0
 
     def slip(self, way: float, turn: float) -> None:
         """Take the robot to be elsewhere, with such standard deviations in m and rad."""
@@ -237,47 +250,60 @@ class LandmarkFilter:
 
     def begin(self, place: Floats, covariance: Floats) -> None:
         """Take a thing that was seen along the axes of the robot for a new landmark, the last."""
-        count = len(self._mean)
         turn = rotation(float(self._mean[2]))
         way = turn @ place
-        derivative = np.zeros((2, count))
-        derivative[:, :2] = np.eye(2)
-        derivative[:, 2] = (-way[1], way[0])
-        across = derivative @ self._covariance
-        whole = np.zeros((count + 2, count + 2))
-        whole[:count, :count] = self._covariance
-        whole[count:, :count], whole[:count, count:] = across, across.T
-        whole[count:, count:] = across @ derivative.T + turn @ covariance @ turn.T
-        self._covariance = whole
-        self._mean = np.append(self._mean, self._mean[:2] + way)
+        derivative = np.zeros((2, len(self._mean)))
+        derivative[:, :3] = _rigid(way[None])
+        self._append(self._mean[:2] + way, derivative, turn @ covariance @ turn.T)
 
-    def gap(self, one: int, other: int) -> tuple[Floats, Floats]:
-        """Return the way from one landmark to another, with its covariance."""
-        derivative = self._between(one, other)
-        return derivative @ self._mean, derivative @ self._covariance @ derivative.T
+    def attach(
+        self, places: Floats, variances: Floats, anchors: NDArray[np.intp], weights: Floats
+    ) -> None:
+        """
+        Append landmarks whose places were found by fitting another map to some of this one.
+
+        They shift and turn with these anchors when the anchors are corrected.
+
+        :param variances: of the places relative to the anchors, along each axis.
+        :param weights: of the anchors in the fit.
+        """
+        middle = self.places[anchors].mean(axis=0)
+        motion = _rigid(self.places[anchors] - middle)
+        fit = _fit(motion, np.repeat(weights, 2))
+        derivative = np.zeros((places.size, len(self._mean)))
+        derivative[:, self._rows()[anchors].ravel()] = _rigid(places - middle) @ fit
+        self._append(places.ravel(), derivative, np.diag(np.repeat(variances, 2)))
+
+    def _append(self, mean: Floats, derivative: Floats, noise: Floats) -> None:
+        """Extend the state by values that depend on it, and have some noise of their own."""
+        across = derivative @ self._covariance
+        self._covariance = np.block(
+            [[self._covariance, across.T], [across, across @ derivative.T + noise]]
+        )
+        self._mean = np.append(self._mean, mean)
+
+    def gaps(self) -> tuple[Floats, Floats]:
+        """Return the ways between all landmarks, [n, n, 2], and their covariances."""
+        count, places = len(self), self.places
+        blocks = self._covariance[BASE:, BASE:].reshape(count, 2, count, 2).swapaxes(1, 2)
+        own = blocks[np.arange(count), np.arange(count)]
+        return places - places[:, None], own + own[:, None] - blocks - blocks.swapaxes(0, 1)
 
     def join(self, one: int, other: int, deviation: float) -> None:
         """
-        Take two landmarks for one; the other one is dropped.
+        Take in that two landmarks are in one place.
 
         :param deviation: how exactly they are in one place, in m.
         """
-        derivative = self._between(one, other)
+        derivative = np.zeros((2, len(self._mean)))
+        derivative[:, self._rows()[one]], derivative[:, self._rows()[other]] = -np.eye(2), np.eye(2)
         across = self._covariance @ derivative.T
         spread = derivative @ across + deviation**2 * np.eye(2)
         gain = across @ np.linalg.inv(spread)
         self._mean = self._mean - gain @ derivative @ self._mean
         self._shrink(gain, across, spread)
-        self.drop(other)
 
-    def _between(self, one: int, other: int) -> Floats:
-        derivative = np.zeros((2, len(self._mean)))
-        derivative[:, BASE + 2 * one : BASE + 2 + 2 * one] = -np.eye(2)
-        derivative[:, BASE + 2 * other : BASE + 2 + 2 * other] = np.eye(2)
-        return derivative
-
-    def drop(self, landmark: int) -> None:
-        """Forget a landmark; those behind it move up."""
-        rows = [BASE + 2 * landmark, BASE + 1 + 2 * landmark]
-        self._mean = np.delete(self._mean, rows)
-        self._covariance = np.delete(np.delete(self._covariance, rows, axis=0), rows, axis=1)
+    def keep(self, landmarks: NDArray[np.intp]) -> None:
+        """Forget all other landmarks."""
+        rows = np.append(np.arange(BASE), self._rows()[landmarks])
+        self._mean, self._covariance = self._mean[rows], self._covariance[np.ix_(rows, rows)]

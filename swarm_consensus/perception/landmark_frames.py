@@ -27,7 +27,7 @@ from swarm_consensus.perception.object_map.alignment import (
     deviations,
     followed,
 )
-from swarm_consensus.perception.object_map.estimates import US, Estimates, Floats
+from swarm_consensus.perception.object_map.estimates import US, Estimates, Floats, Integers
 from swarm_consensus.perception.object_map.frames import (
     FrameName,
     frame_name,
@@ -37,10 +37,11 @@ from swarm_consensus.perception.object_map.frames import (
 from swarm_consensus.perception.object_map.identities import Remembered
 from swarm_consensus.perception.object_map.pages import Placement
 
-# What is surer than this, in log-odds, and rests, is a landmark.
-LOG_ODDS_MIN = 2.0
 # Least time between two searches for the transform of the same two groups, and how many at once.
 SEARCH_US, SEARCHES_MAX = 5 * US, 10
+# How many third groups are tried for a transform that is only likely, and how many times the usual
+# evidence confirms it.
+THIRDS_MAX, CONFIRMING = 3, 1.5
 # Labels that one robot is sure of may be wrong all the same.
 LABEL_ERROR = 0.02
 STILL = Alignment(0.0, np.zeros(2), (), 0.0, 0.0)
@@ -53,6 +54,9 @@ LOST_US = 20 * US
 # What an earlier boot of this robot knew stands beside the other robots; none has such a name.
 MEMORY = ''
 MEMORY_M = 0.1
+# A map that is built on odometry is bent by about this much, in m. No rigid transform removes that.
+# Unless the placement says so, one object of two robots is taken for two.
+BEND_M = 0.15
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,14 +74,21 @@ class _Group:
 
     :param ways: from the frame of each to that of the first, in the order in which they came.
     :param known: their landmarks, in that frame.
+    :param voters: how many of them have seen each.
     """
 
     ways: dict[str, Alignment]
     known: Landmarks
+    voters: Integers
+
+    @classmethod
+    def of(cls, robot: str, known: Landmarks) -> _Group:
+        """Return a group of one robot."""
+        return cls({robot: STILL}, known, np.ones(len(known), np.int64))
 
     def join(self, other: _Group, way: Alignment) -> None:
         """Take in another group, whose frame is there."""
-        self.known = _together(self.known, other.known, way)
+        self.known, self.voters = _together(self, other, way)
         for name, its_way in other.ways.items():
             self.ways[name] = way.after(its_way)
 
@@ -95,6 +106,8 @@ class Frames:
         self, settings: AlignmentSettings, robot: str, memory: Memory | None = None
     ) -> None:
         self._settings = settings
+        self._likely = replace(settings, evidence_min=0.0, lead_min=settings.lead_min / 2.0)
+        self._confirming = replace(settings, evidence_min=CONFIRMING * settings.evidence_min)
         self._robot = robot
         self._memory = memory
         self._groups: list[_Group] = []
@@ -120,6 +133,22 @@ class Frames:
         """Return the other robots whose frames hang together with that of this one."""
         return tuple(sorted(self._group().keys() - {self._robot, MEMORY}))
 
+    @property
+    def ways(self) -> dict[str, Alignment]:
+        """Return the transforms from the frames of `mates` to that of this robot."""
+        ways = self._group()
+        return {name: ways[self._robot].inverse().after(ways[name]) for name in self.mates}
+
+    def team_landmarks(self) -> Landmarks | None:
+        """Return the landmarks of the group in the frame of this robot; None: it is alone."""
+        for group in self._groups:
+            if self._robot in group.ways and len(group.ways) > 1:
+                # With two other robots, a landmark needs two voters.
+                sure = group.voters >= min(len(group.ways) - 1, 2)
+                found = group.known.take(np.flatnonzero(sure))
+                return replace(found, places=group.ways[self._robot].inverse().apply(found.places))
+        return None
+
     def _group(self) -> dict[str, Alignment]:
         for group in self._groups:
             if self._robot in group.ways:
@@ -140,7 +169,7 @@ class Frames:
             known[MEMORY] = _remembered(self._memory, tracks.labels)
         groups = [self._followed(group, known) for group in self._groups]
         found = {name for group in groups for name in group.ways}
-        groups += [_Group({name: STILL}, known[name]) for name in known if name not in found]
+        groups += [_Group.of(name, known[name]) for name in known if name not in found]
         self._groups = [group for group in groups if group.ways]
         self._join(now_us)
         ways = self._group()
@@ -206,7 +235,7 @@ class Frames:
             if self._robot != first and now_us - self._together_us < FOUNDED_US:
                 self.reason = f'{first} is about to name the common frame'
                 return
-            self.placed = placement((now_us, self._robot), now_us, STILL)
+            self.placed = placement((now_us, self._robot), now_us, _bent(STILL))
             return
         frame = min(map(frame_name, known.values()))
         holder = min(
@@ -221,12 +250,12 @@ class Frames:
             apart = way.apply(self._mine) - way_of(before).apply(self._mine)
             if np.hypot(*apart.T).max(initial=0.0) < TOLERANCE_M:
                 return
-        self.placed = placement(frame, since_us, way)
+        self.placed = placement(frame, since_us, _bent(way))
 
     def _followed(self, group: _Group, known: Mapping[str, Landmarks]) -> _Group:
         """Return a group as it is by now, without robots that do not fit in any more."""
         # None yet, but with the labels of now.
-        left = _Group({}, next(iter(known.values())).first(0))
+        left = _Group({}, next(iter(known.values())).first(0), np.zeros(0, np.int64))
         for name, way in group.ways.items():
             if name not in known:
                 continue
@@ -235,7 +264,7 @@ class Frames:
             if left.ways:
                 found = followed(self._settings, known[name], left.known, way)
             if found is not None:
-                left.join(_Group({name: STILL}, known[name]), found)
+                left.join(_Group.of(name, known[name]), found)
         return left
 
     def _join(self, now_us: int) -> None:
@@ -254,26 +283,48 @@ class Frames:
             if one not in self._groups or other not in self._groups:
                 continue
             searched[pair] = now_us
-            found = align(self._settings, other.known, one.known)
-            if found is not None:
+            found = align(self._likely, other.known, one.known)
+            if found is None:
+                continue
+            if align(self._settings, other.known, one.known) is not None:
                 one.join(other, found)
                 self._groups.remove(other)
+            else:
+                self._join_three(one, other, found)
         self._searched_us = searched
+
+    def _join_three(self, one: _Group, other: _Group, way: Alignment) -> None:
+        """Join two groups by a likely transform if a third one fits to both together only."""
+        both = replace(one, ways=dict(one.ways))
+        both.join(other, way)
+        for third in [each for each in self._groups if each not in (one, other)][:THIRDS_MAX]:
+            found = align(self._confirming, third.known, both.known)
+            if found is not None and not any(
+                align(self._settings, third.known, each.known) for each in (one, other)
+            ):
+                both.join(third, found)
+                self._groups = [each for each in self._groups if each not in (one, other, third)]
+                self._groups.append(both)
+                return
+
+
+def _bent(way: Alignment) -> Alignment:
+    """Return a transform whose deviation covers the bend of a map."""
+    return replace(way, deviation=max(way.deviation, BEND_M))
 
 
 def _landmarks(tracks: Estimates, owner: int) -> Landmarks:
-    """Return what a robot surely has at rest, the surest first."""
-    good = (tracks.owners == owner) & (tracks.log_odds >= LOG_ODDS_MIN)
-    good &= ~tracks.velocities.any(axis=1)
-    rows = np.flatnonzero(good)
+    """Return the objects at rest that a robot reports, the surest first."""
+    rows = np.flatnonzero((tracks.owners == owner) & ~tracks.velocities.any(axis=1))
     spread = deviations(tracks.covariances[rows])
     order = np.lexsort((spread, -tracks.log_odds[rows]))
     rows = rows[order]
     return Landmarks(tracks.positions[rows, :2], tracks.beliefs[rows], spread[order])
 
 
-def _together(one: Landmarks, other: Landmarks, way: Alignment) -> Landmarks:
-    """Return the landmarks of two maps in the frame of the one, the surest first."""
+def _together(first: _Group, second: _Group, way: Alignment) -> tuple[Landmarks, Integers]:
+    """Return the landmarks of two groups in the frame of the first, and their voters."""
+    one, other = first.known, second.known
     rows, columns = np.array(way.matches, np.int64).reshape(-1, 2).T
     places = way.apply(other.places)
     weights = one.deviations[columns] ** -2, other.deviations[rows] ** -2
@@ -294,10 +345,13 @@ def _together(one: Landmarks, other: Landmarks, way: Alignment) -> Landmarks:
         )),
         np.concatenate((both**-0.5, one.deviations[alone[0]], other.deviations[alone[1]])),
     )
-    # What several have seen is first.
-    seen = np.repeat((0, 1), (len(both), len(found) - len(both)))
-    order = np.lexsort((found.deviations, seen))
-    return Landmarks(found.places[order], found.beliefs[order], found.deviations[order])
+    voters = np.concatenate(
+        (first.voters[columns] + second.voters[rows], first.voters[alone[0]],
+         second.voters[alone[1]])
+    )  # fmt: skip
+    # The surest come first: those that several robots have seen.
+    order = np.lexsort((found.deviations, voters < 2))
+    return found.take(order), voters[order]
 
 
 def _softened(beliefs: Floats) -> Floats:

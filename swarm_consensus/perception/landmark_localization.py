@@ -9,15 +9,18 @@ one. That changes as odometry drifts, while the robot moves smoothly in the fram
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 import math
 
 import numpy as np
+from numpy.typing import NDArray
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import Floats, rotation
 from swarm_consensus.perception.landmark_frames import Frames, Memory
-from swarm_consensus.perception.landmark_slam import SECOND, LandmarkSlam, SlamSettings, View
+from swarm_consensus.perception.landmark_map import SECOND
+from swarm_consensus.perception.landmark_slam import LandmarkSlam, SlamSettings, View
+from swarm_consensus.perception.landmark_teammates import TeamPaths
 from swarm_consensus.perception.object_map.alignment import Alignment, AlignmentSettings
 from swarm_consensus.perception.object_map.frames import Told, way_of
 from swarm_consensus.perception.object_map.pages import Placement
@@ -34,6 +37,10 @@ VIEW_SHARE = 0.85
 GROWN_S, STRAY_S = 100.0, 20.0
 # How far what is seen now may be from where landmarks are, as the map is corrected later.
 SIGN_M = 0.15
+# A landmark that is another robot is hidden at once, and dropped when it is unseen for this long.
+MATE_KEPT_S = 30.0
+# How often the landmarks of the other robots are borrowed anew.
+BORROW_S = 6.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -126,9 +133,10 @@ class Localization:
     ) -> None:
         self._slam = LandmarkSlam(slam)
         self._frames = Frames(alignment, robot, memory)
+        self._paths = TeamPaths(robot)
         self._frame = 1
         self._look: OdometryLook | None = None
-        self._begun_s = self._fits_s = -math.inf
+        self._begun_s = self._fits_s = self._borrowed_s = -math.inf
 
     def see(self, look: OdometryLook) -> None:
         """Take in what was detected."""
@@ -171,6 +179,7 @@ class Localization:
     def _restart(self, time_s: float) -> None:
         self._slam.restart()
         self._frames.restart()
+        self._paths.restart()
         self._frame += 1
         self._look = None
         self._begun_s = self._fits_s = time_s
@@ -181,6 +190,13 @@ class Localization:
             return
         time_s = self._look.detections.stamp_ns / SECOND
         self._frames.find(told.tracks, told.placements, round(time_s * 1e6))
+        self._paths.update(told.first_pages, self._frames.ways)
+        if abs(time_s - self._borrowed_s) >= BORROW_S and (team := self._frames.team_landmarks()):
+            self._borrowed_s = time_s
+            own = self._slam.tracks(self._look.detections.stamp_ns)
+            gone = self._paths.among(own) & (own.last_seen_ns / SECOND < time_s - MATE_KEPT_S)
+            self._slam.forget(own.numbers[gone].tolist())
+            self._slam.borrow(team, told.tracks.labels)
         if not self._frames.is_stray:
             self._fits_s = time_s
         elif time_s >= max(self._begun_s + GROWN_S, self._fits_s + STRAY_S):
@@ -196,11 +212,11 @@ class Localization:
         pose = self._slam.pose
         odometry = Alignment(look.heading, look.position, (), 0.0, 0.0)
         own = Alignment(float(pose[2]), pose[:2], (), 0.0, 0.0).after(odometry.inverse())
-        frames = self._frames
+        frames, tracks = self._frames, self._slam.tracks(stamp_ns)
         return Located(
             stamp_ns,
             self._frame,
-            self._slam.tracks(stamp_ns),
+            _some(tracks, ~self._paths.among(tracks)),
             pose,
             self._slam.pose_covariance,
             own,
@@ -208,6 +224,11 @@ class Localization:
             frames.mates,
             '' if frames.placed is not None else frames.reason,
         )
+
+
+def _some(tracks: Tracks, which: NDArray[np.bool_]) -> Tracks:
+    arrays = (each.name for each in fields(tracks) if each.name != 'labels')
+    return replace(tracks, **{name: getattr(tracks, name)[which] for name in arrays})
 
 
 def _view(view: FieldOfView | None, heading: float) -> View:

@@ -29,6 +29,8 @@ REACH_M, REACH_M_S = 0.1, 0.04
 FALSE_DENSITY = 0.05
 # Share of the variance of a detection that is the same in all looks of a glimpse.
 LASTING = 0.5
+# A sighting is a part of an older one if that has missed more than this share of its looks.
+SPLIT = 0.7
 # Over how many glimpses a thing has to stay, and how far it has to come before it moves, in m.
 TRAIL, MOVED_M = 7, 0.4
 
@@ -46,7 +48,9 @@ class Sighting:
     A thing that is seen on.
 
     :param place: by odometry alone, with its covariance.
-    :param labels: log-evidence, as from `LabelEvidence.likelihoods`.
+    :param labels: log-evidence, as from `LabelTable.likelihoods_of`.
+    :param scores: mean of all looks, as from `LabelTable.scores`.
+    :param taken: how many of its looks an older sighting at the same place has missed.
     :param moves: it does not stay where it is.
     :param stays: it does, for long enough that it is nothing that moves slowly.
     :param shifted: how far it has come lately, by odometry alone, in m.
@@ -57,9 +61,11 @@ class Sighting:
     place: Floats
     covariance: Floats
     labels: Floats
+    scores: Floats
     first_s: float
     last_s: float
     looks: int = 0
+    taken: int = 0
     moves: bool = False
     stays: bool = False
     shifted: float = 0.0
@@ -70,11 +76,22 @@ class Sighting:
     )
     # Where glimpses were in the map, whose heading has all landmarks behind it.
     path: deque[tuple[Floats, Floats]] = field(default_factory=lambda: deque(maxlen=TRAIL))
-    # Since the last glimpse: information, that times places, evidence of labels, looks.
+    # Since the last glimpse: information, that times places, evidence of labels, scores, looks.
     weight: Floats = field(default_factory=lambda: np.zeros((2, 2)))
     pull: Floats = field(default_factory=lambda: np.zeros(2))
     news: Floats = field(default_factory=lambda: np.zeros(1))
+    fresh_scores: Floats = field(default_factory=lambda: np.zeros(1))
     fresh: int = 0
+
+    @property
+    def is_split(self) -> bool:
+        """
+        Return whether this is a part of an older sighting.
+
+        One outlier begins a second sighting, which then collects the detections with a wrong label
+        or place. Two real things side by side would be detected in the same image now and then.
+        """
+        return self.taken > SPLIT * (self.looks - 1)
 
     def follow(self, place: Floats, covariance: Floats, way: Floats) -> None:
         """
@@ -99,12 +116,14 @@ class Glimpse:
 
     :param place: along the axes of the robot at their end, with its covariance.
     :param labels: log-evidence of these seconds.
+    :param scores: their mean scores.
     """
 
     sighting: Sighting
     place: Floats
     covariance: Floats
     labels: Floats
+    scores: Floats
 
 
 class Sightings:
@@ -137,12 +156,19 @@ class Sightings:
         self._odometry = self._odometry + (*way.tolist(), step.turn, step.way, step.turned)
 
     def look(
-        self, time_s: float, places: Floats, covariances: Floats, likely: Floats, solids: Floats
+        self,
+        time_s: float,
+        places: Floats,
+        covariances: Floats,
+        scores: Floats,
+        likely: Floats,
+        solids: Floats,
     ) -> None:
         """
         Take in what was detected at one moment.
 
         :param places: along the axes of the robot, [detections, 2].
+        :param scores: [detections, labels].
         :param likely: log-likelihood of each label, [detections, labels].
         :param solids: as in `Sighting`, [detections, 3].
         """
@@ -160,7 +186,9 @@ class Sightings:
         for detection, point in enumerate(points):
             if detection not in found:
                 nothing = np.zeros(likely.shape[1])
-                each = Sighting(self.number(), point, spread[detection], nothing, time_s, time_s)
+                each = Sighting(
+                    self.number(), point, spread[detection], nothing, nothing, time_s, time_s
+                )
                 each.news = nothing
                 self._known.append(each)
             else:
@@ -178,6 +206,8 @@ class Sightings:
             each.solid = blended(each.solid, solids[detection], 1.0 / (1.0 + each.looks))
             each.looks += 1
             each.fresh += 1
+            each.scores = _mean(each.scores, scores[detection], each.looks)
+            each.fresh_scores = _mean(each.fresh_scores, scores[detection], each.fresh)
 
     def _same_as(
         self, time_s: float, points: Floats, spread: Floats, likely: Floats
@@ -196,12 +226,18 @@ class Sightings:
         )
         labels = np.array([each.labels for each in self._known])
         worth = density.reshape(-1, count) - math.log(FALSE_DENSITY)
-        worth += np.array([same(labels, row) for row in likely]).T
+        worth += same(labels, likely)
         rows, columns = np.nonzero(distance.reshape(-1, count) <= GATE)
         pairs = list(
             zip(rows.tolist(), columns.tolist(), worth[rows, columns].tolist(), strict=True)
         )
-        return {pairs[place][1]: self._known[pairs[place][0]] for place in assign(pairs)}
+        chosen = {pairs[place][1]: pairs[place][0] for place in assign(pairs)}
+        missed = distance.reshape(-1, count) <= APART
+        missed[list(chosen.values())] = False
+        missed &= np.array([not each.is_split for each in self._known])[:, None]
+        for detection, row in chosen.items():
+            self._known[row].taken += bool(missed[:row, detection].any())
+        return {detection: self._known[row] for detection, row in chosen.items()}
 
     def glimpses(self) -> list[Glimpse]:
         """Return what was seen since the last call; those seen longest first."""
@@ -223,6 +259,7 @@ class Sightings:
                     back @ (place - self._odometry[:2]),
                     back @ covariance @ back.T,
                     each.news,
+                    each.fresh_scores,
                 )
             )
             each.weight, each.pull = np.zeros((2, 2)), np.zeros(2)
@@ -258,17 +295,35 @@ def fit(apart: Floats, spread: Floats) -> tuple[Floats, Floats]:
 
 
 def same(known: Floats, labels: Floats) -> Floats:
-    """Return by how much likelier labels are those of one thing than of any two, as log-ratio."""
-    shares = np.exp(known - known.max(axis=1, keepdims=True))
-    shares /= shares.sum(axis=1, keepdims=True)
-    other = np.exp(labels - labels.max())
-    return np.asarray(np.log(np.maximum(shares @ other / other.sum() * len(labels), 1e-4)))
+    """
+    Return by how much likelier labels are those of one thing than of any two, as log-ratio.
+
+    :param known: log-evidence, [n, labels]; `labels` likewise, [labels] or [m, labels].
+    :returns: [n] or [n, m].
+    """
+    return np.asarray(np.log(np.maximum(_shares(known) @ _shares(labels).T * known.shape[1], 1e-4)))
+
+
+def _shares(labels: Floats) -> Floats:
+    shares = np.exp(labels - labels.max(axis=-1, keepdims=True))
+    return np.asarray(shares / shares.sum(axis=-1, keepdims=True))
 
 
 def blended(known: Floats, news: Floats, share: float) -> Floats:
     """Return the mean of measures, with a share of the news; 0 stands for what is not known."""
     mean = known + share * (news - known)
     return np.where(news == 0.0, known, np.where(known == 0.0, news, mean))
+
+
+def _mean(known: Floats, scores: Floats, count: int) -> Floats:
+    """Return the mean of `count` scores, from that of the earlier ones and the newest."""
+    known = padded(known, len(scores))
+    return known + (scores - known) / count
+
+
+def padded(scores: Floats, width: int) -> Floats:
+    """Return scores with 0 for new labels."""
+    return scores if len(scores) == width else np.pad(scores, (0, width - len(scores)))
 
 
 def bounded(labels: Floats) -> Floats:

@@ -15,53 +15,45 @@ begins a new one.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 import math
 
 import numpy as np
 
-from swarm_consensus.perception.labels import LabelEvidence
-from swarm_consensus.perception.landmark_filter import (
-    Floats,
-    LandmarkFilter,
-    OdometryError,
-    Step,
-    rotation,
-)
+from swarm_consensus.perception.labels import LabelTable
+from swarm_consensus.perception.landmark_filter import Floats, OdometryError, Step, rotation
+from swarm_consensus.perception.landmark_map import ODDS_SEEN, LandmarkMap, news
 from swarm_consensus.perception.landmark_sightings import (
     APART,
     FALSE_DENSITY,
     Glimpse,
     Sightings,
-    blended,
-    bounded,
     fit,
     same,
     widened,
 )
+from swarm_consensus.perception.object_map.alignment import Landmarks
 from swarm_consensus.perception.tracker import Tracks
 
-SECOND = 1_000_000_000
-# Log-odds that there is such a landmark: at first, with each glimpse, at most, and when it is gone.
-ODDS_FIRST, ODDS_SEEN, ODDS_MAX, ODDS_MIN = 2.0, 0.7, 6.0, -1.0
+# A landmark is dropped below these log-odds of its persistence.
+ODDS_MIN = -1.0
 # Explanations so much less likely than the best are given up, as log-ratio: at once, and later.
 BRANCH, GIVEN_UP = 5.0, 8.0
 # When wheels slip: how far off the robot then is, in m and rad, and how unlikely that is.
 SLIP_M, SLIP_TURN, SLIP = 0.2, 0.4, -5.0
 SLIPS_MAX, ROUNDS = 3, 4
-# Landmarks that have come so near to each other may be one, in m, and how exactly they then are.
-JOIN_M, JOINED_M, JOIN_LEAD = 0.8, 0.1, 3.0
+# Landmarks that have come so near to each other are merged, in m, if that is this much likelier.
+JOIN_M, JOIN_LEAD = 0.8, 3.0
 JOIN_PERIOD_S = 6.0
-# After such a time, way or turn a glimpse of a thing shows something else than the last one.
-FADE = np.array([10.0, 0.3, 0.3])
-NEWS_MIN = 0.05
-# Of the place of a landmark, as others are told: what no number of looks takes away, in m.
-FLOOR_M = 0.03
+# The odds that a missed landmark has stayed are the time for which it has rested, plus RESTS_S,
+# against the time since then. They are at least STAYED_MIN, so one miss does not remove it.
+RESTS_S, STAYED_MIN = 30.0, 2.2
 # Nearer things may be below or beside the view, in m.
 NEAR_M = 0.6
-# What counts of the measures of a thing with each glimpse.
-SOLID = 0.2
+# Looks are combined by odometry alone, so a moment ends before the robot has turned this far.
+# A metre of driving counts as a turn, too.
+BLUR_RAD, BLUR_RAD_M = 0.2, 0.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,84 +107,12 @@ class _Moment:
     views: tuple[View, ...]
 
 
-# What a map has of each landmark beside its place.
-ROWS = ('labels', 'odds', 'first_s', 'seen_s', 'looked', 'solids')
-
-
-class _Map:
-    """
-    One explanation of all that was seen.
-
-    :ivar numbers: of the landmarks: those of the sightings that they began with, where these are
-        free.
-    :ivar looked: time, and how far the robot had gone and turned, when each was last looked for.
-    :ivar taken_for: by number of a sighting, that of its landmark.
-    :ivar weight: log-likelihood, beside those of the others.
-    """
-
-    def __init__(self, error: OdometryError) -> None:
-        self.filter = LandmarkFilter(error)
-        self.numbers: list[int] = []
-        self.labels = np.zeros((0, 1))
-        self.odds = np.zeros(0)
-        self.first_s = np.zeros(0)
-        self.seen_s = np.zeros(0)
-        self.looked = np.zeros((0, 3))
-        self.solids = np.zeros((0, 3))
-        self.taken_for: dict[int, int] = {}
-        self.weight = 0.0
-
-    def copy(self) -> _Map:
-        twin = _Map.__new__(_Map)
-        twin.filter, twin.weight = self.filter.copy(), self.weight
-        twin.numbers, twin.taken_for = self.numbers.copy(), self.taken_for.copy()
-        for name in ROWS:
-            setattr(twin, name, getattr(self, name).copy())
-        return twin
-
-    def drop(self, row: int) -> None:
-        """Forget a landmark."""
-        self.filter.drop(row)
-        number = self.numbers.pop(row)
-        for name in ROWS:
-            setattr(self, name, np.delete(getattr(self, name), row, axis=0))
-        self.taken_for = {
-            sighting: landmark for sighting, landmark in self.taken_for.items()
-            if landmark != number
-        }  # fmt: skip
-
-    def begin(self, glimpse: Glimpse, now: Floats, number: int) -> None:
-        """Take what was seen for a new landmark, with this number."""
-        self.filter.begin(glimpse.place, glimpse.covariance)
-        self.numbers.append(number)
-        self.labels = np.concatenate((self.labels, glimpse.sighting.labels[None]))
-        self.odds = np.append(self.odds, ODDS_FIRST)
-        self.first_s = np.append(self.first_s, now[0])
-        self.seen_s = np.append(self.seen_s, now[0])
-        self.looked = np.concatenate((self.looked, now[None]))
-        self.solids = np.concatenate((self.solids, glimpse.sighting.solid[None]))
-        self.taken_for[glimpse.sighting.number] = number
-
-    def correct(self, row: int, glimpse: Glimpse, now: Floats, rounds: int = 1) -> None:
-        """Take in that a landmark was seen; `rounds` as of the filter."""
-        news = float(_news(self.looked[row], now))
-        sighting = glimpse.sighting
-        # What may move slowly must not correct the pose.
-        alone = self.numbers[row] == sighting.number and not sighting.stays
-        covariance = glimpse.covariance / news
-        self.filter.correct(row, glimpse.place, covariance, alone=alone, rounds=rounds)
-        self.labels[row] = bounded(self.labels[row] + news * glimpse.labels)
-        self.odds[row] = min(self.odds[row] + news * ODDS_SEEN, ODDS_MAX)
-        self.seen_s[row], self.looked[row] = now[0], now
-        self.solids[row] = blended(self.solids[row], sighting.solid, SOLID)
-
-
 class LandmarkSlam:
     """The map of one robot, in a frame that begins where the robot did."""
 
     def __init__(self, settings: SlamSettings) -> None:
         self._settings = settings
-        self._evidence = LabelEvidence(settings.label_error)
+        self._labels = LabelTable(settings.label_error)
         self._sightings = Sightings(settings.odometry, settings.kept_s)
         self.restart()
 
@@ -200,12 +120,14 @@ class LandmarkSlam:
         """Begin a new map here; numbers of landmarks are not used again."""
         self._sightings.forget()
         # The likeliest first.
-        self._maps = [_Map(self._settings.odometry)]
+        self._maps = [LandmarkMap(self._settings.odometry)]
         self._waiting: deque[_Moment] = deque()
         self._step = Step()
-        self._begun_s = -math.inf
+        self._begun_s = self._looked_s = -math.inf
+        self._blur = 0.0
         self._joined_s = -math.inf
-        self._gone = np.zeros(2)
+        # The time of the last judged moment, and how far the robot had gone and turned by then.
+        self._now = np.zeros(3)
         self._views: set[View] = set()
 
     @property
@@ -231,6 +153,9 @@ class LandmarkSlam:
 
     def move(self, ahead: float, left: float, turn: float) -> None:
         """Let the robot go a way by its odometry, in m along its own axes, and then turn."""
+        self._blur += abs(turn) + math.hypot(ahead, left) * BLUR_RAD_M
+        if self._views and self._blur > BLUR_RAD:
+            self._end_moment()
         self._step = self._step.then(ahead, left, turn)
         longer, more = (1.0 + scale for scale in self._maps[0].filter.scales)
         self._sightings.move(Step().then(ahead * longer, left * longer, turn * more))
@@ -252,49 +177,58 @@ class LandmarkSlam:
         :param solids: height of the middle, width and height of each, [detections, 3]; 0: unknown.
         :param view: where things would have been detected.
         """
-        likely = np.log(self._evidence.likelihoods(scores))
+        table = self._labels.scores(scores)
+        likely = np.log(self._labels.likelihoods_of(table))
         if solids is None:
             solids = np.zeros((len(places), 3))
-        self._sightings.look(time_s, places, covariances, likely, solids)
+        self._sightings.look(time_s, places, covariances, table, likely, solids)
+        if not self._views:
+            self._blur = 0.0
         self._views.add(View(0.0, self._settings.view) if view is None else view)
-        if time_s - self._begun_s < self._settings.glimpse_s:
-            return
-        self._begun_s = time_s
-        glimpses = self._sightings.glimpses()
-        self._waiting.append(_Moment(time_s, self._step, glimpses, tuple(self._views)))
-        self._step = Step()
-        self._views.clear()
+        self._looked_s = time_s
+        if time_s - self._begun_s >= self._settings.glimpse_s:
+            self._end_moment()
         while self._waiting and self._waiting[0].time_s <= time_s - self._settings.judged_s:
             self._judge(self._waiting.popleft())
+
+    def _end_moment(self) -> None:
+        """Combine the looks since the last moment, relative to the current pose."""
+        self._begun_s = self._looked_s
+        glimpses = self._sightings.glimpses()
+        self._waiting.append(_Moment(self._looked_s, self._step, glimpses, tuple(self._views)))
+        self._step = Step()
+        self._views.clear()
 
     # -- what was seen some seconds ago -----------------------------------------------------------
 
     def _judge(self, moment: _Moment) -> None:
         """Take what was seen into all maps."""
-        self._gone = self._gone + (moment.step.way, moment.step.turned)
-        now = np.array([moment.time_s, *self._gone])
-        width = 1 + len(self._evidence.names)
+        _, way_m, turned = self._now.tolist()
+        now = np.array([moment.time_s, way_m + moment.step.way, turned + moment.step.turned])
+        self._now = now
+        width = 1 + len(self._labels.names)
         for each in self._maps:
             each.filter.move(moment.step)
-            each.labels = widened(each.labels, width)
+            each.widen(width)
         seen = {glimpse.sighting.number for glimpse in moment.glimpses}
         for glimpse in moment.glimpses:
             glimpse.labels = widened(glimpse.labels, width)
-            glimpse.sighting.labels = widened(glimpse.sighting.labels, width)
-            number = glimpse.sighting.number
+            sighting, number = glimpse.sighting, glimpse.sighting.number
+            sighting.labels = widened(sighting.labels, width)
             x, y, heading = self._maps[0].filter.pose.tolist()
             turn = rotation(heading)
             way = turn @ glimpse.place
-            glimpse.sighting.follow(way + (x, y), turn @ glimpse.covariance @ turn.T, way)
-            if glimpse.sighting.moves:
+            sighting.follow(way + (x, y), turn @ glimpse.covariance @ turn.T, way)
+            if sighting.moves:
                 for each in self._maps:
                     # What began with it is no landmark; another one was only taken for it.
                     if each.taken_for.pop(number, 0) == number:
-                        each.drop(each.numbers.index(number))
-            elif glimpse.sighting.looks >= self._settings.looks_min:
+                        each.drop([each.numbers.index(number)])
+            elif sighting.looks >= self._settings.looks_min and not sighting.is_split:
                 found = [self._explain(each, glimpse, now, seen) for each in self._maps]
                 self._keep([each for maps in found for each in maps])
         for each in self._maps:
+            each.score(moment.glimpses)
             self._miss(each, now, seen, moment.views)
         if moment.time_s - self._joined_s >= JOIN_PERIOD_S:
             self._joined_s = moment.time_s
@@ -302,10 +236,10 @@ class LandmarkSlam:
                 self._join(each)
         self._keep(self._maps)
 
-    def _keep(self, maps: list[_Map]) -> None:
+    def _keep(self, maps: list[LandmarkMap]) -> None:
         """Go on with the likeliest maps."""
         best = max(each.weight for each in maps)
-        kept: dict[tuple[object, ...], _Map] = {}
+        kept: dict[tuple[object, ...], LandmarkMap] = {}
         for each in sorted(maps, key=lambda each: -each.weight):
             each.weight -= best
             # Those that take all for the same are as good as one.
@@ -314,7 +248,9 @@ class LandmarkSlam:
                 kept.setdefault(key, each)
         self._maps = list(kept.values())
 
-    def _explain(self, known: _Map, glimpse: Glimpse, now: Floats, seen: set[int]) -> list[_Map]:
+    def _explain(
+        self, known: LandmarkMap, glimpse: Glimpse, now: Floats, seen: set[int]
+    ) -> list[LandmarkMap]:
         """Return what a map becomes if a thing is one or another of its landmarks, or a new one."""
         sighting = glimpse.sighting
         new = math.log(self._settings.density)
@@ -353,20 +289,20 @@ class LandmarkSlam:
             found.append(known)
         return found
 
-    def _begin(self, known: _Map, glimpse: Glimpse, now: Floats) -> None:
+    def _begin(self, known: LandmarkMap, glimpse: Glimpse, now: Floats) -> None:
         """Take a thing for a new landmark, with its number unless one that began with it has it."""
         number = glimpse.sighting.number
         known.begin(glimpse, now, self._sightings.number() if number in known.numbers else number)
 
     def _slipped(
         self,
-        known: _Map,
+        known: LandmarkMap,
         glimpse: Glimpse,
         now: Floats,
         likeness: Floats,
         worth_min: float,
         row: int = -1,
-    ) -> list[_Map]:
+    ) -> list[LandmarkMap]:
         """
         Return maps in which a thing is a known one, and the robot elsewhere than it thinks.
 
@@ -386,15 +322,21 @@ class LandmarkSlam:
         ]
 
     def _taken_for(
-        self, known: _Map, row: int, worth: float, glimpse: Glimpse, now: Floats, rounds: int = 1
-    ) -> _Map:
+        self,
+        known: LandmarkMap,
+        row: int,
+        worth: float,
+        glimpse: Glimpse,
+        now: Floats,
+        rounds: int = 1,
+    ) -> LandmarkMap:
         """Take a thing for a landmark."""
         known.weight += worth
         known.taken_for[glimpse.sighting.number] = known.numbers[row]
         known.correct(row, glimpse, now, rounds)
         return known
 
-    def _miss(self, known: _Map, now: Floats, seen: set[int], views: Sequence[View]) -> None:
+    def _miss(self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[View]) -> None:
         """Count against a map what should have been in view, and forget what is not there."""
         settings = self._settings
         if not known.numbers:
@@ -410,70 +352,54 @@ class LandmarkSlam:
         others = {known.taken_for.get(number) for number in seen}
         missed &= [number not in others for number in known.numbers]
         rows = np.flatnonzero(missed)
-        against = _news(known.looked[rows], now) * math.log1p(-settings.detection_probability)
-        known.odds[rows] += against
+        against = news(known.looked[rows], now) * math.log1p(-settings.detection_probability)
+        # A thing that was only seen for a moment may have been passing, or waiting.
+        rested_s = np.maximum(known.seen_s[rows] - known.first_s[rows], 0.0) + RESTS_S
+        unseen_s = np.clip(now[0] - known.seen_s[rows], 1e-3, None)
+        stayed = np.log(np.maximum(rested_s / unseen_s, STAYED_MIN))
+        known.odds[rows] = np.minimum(known.odds[rows], stayed) + against
         known.looked[rows] = now
         known.weight += float(against.sum())
         spare = np.argsort(-known.odds, kind='stable')[settings.landmarks_max :]
-        gone = {*np.flatnonzero(known.odds < ODDS_MIN).tolist(), *spare.tolist()}
-        for row in sorted(gone, reverse=True):
-            known.drop(row)
+        known.drop(np.union1d(np.flatnonzero(known.odds < ODDS_MIN), spare))
 
-    def _join(self, known: _Map) -> None:
+    def _join(self, known: LandmarkMap) -> None:
         """Take two landmarks for one that have come together: the robot has closed a loop."""
+        worths = known.duplicates(self._settings.density)
+        # The landmark that remains is the older one, and never a borrowed one.
+        first = np.triu(np.ones(worths.shape, np.bool_), 1) | known.borrowed
         places = known.filter.places
-        apart = np.linalg.norm(places[:, None] - places, axis=2)
-        for one, other in np.argwhere(np.triu(apart <= JOIN_M, 1)).tolist():
-            gap, spread = known.filter.gap(one, other)
-            (distance,), (density,) = fit(gap[None], (spread + JOINED_M**2 * np.eye(2))[None])
-            worth = float(density + same(known.labels[[one]], known.labels[other])[0])
-            worth -= math.log(self._settings.density)
-            if distance > APART or worth < JOIN_LEAD:
-                continue
-            known.weight += worth
-            known.filter.join(one, other, JOINED_M)
-            # The filter has dropped the other one already.
-            known.labels[one] = bounded(known.labels[one] + known.labels[other])
-            known.odds[one] = max(known.odds[one], known.odds[other])
-            known.seen_s[one] = max(known.seen_s[one], known.seen_s[other])
-            gone, number = known.numbers.pop(other), known.numbers[one]
-            for name in ROWS:
-                setattr(known, name, np.delete(getattr(known, name), other, axis=0))
-            known.taken_for = {
-                sighting: number if landmark == gone else landmark
-                for sighting, landmark in known.taken_for.items()
-            }
-            return
+        near = np.linalg.norm(places[:, None] - places, axis=2) <= JOIN_M
+        worths[~(near & first) | known.borrowed[:, None]] = -math.inf
+        if worths.max(initial=-math.inf) >= JOIN_LEAD:
+            one, other = divmod(int(worths.argmax()), len(worths))
+            known.weight += float(worths[one, other])
+            known.join(one, other)
+
+    def forget(self, numbers: Collection[int]) -> None:
+        """Drop the landmarks with these numbers from all maps."""
+        for each in self._maps:
+            each.drop([row for row, number in enumerate(each.numbers) if number in numbers])
+
+    def borrow(self, team: Landmarks, names: Sequence[str]) -> None:
+        """
+        Localize by the landmarks of other robots, too, in place of those given before.
+
+        :param team: in the frame of this map.
+        :param names: the labels of their beliefs, whose last column is for all others.
+        """
+        # The identity matrix of the labels, in the columns of this robot.
+        columns = self._labels.scores([{name: 1.0} for name in names])
+        beliefs = team.beliefs[:, :-1] @ columns
+        beliefs[:, 0] += team.beliefs[:, -1]
+        team = replace(team, beliefs=self._labels.likelihoods_of(beliefs))
+        numbers = [self._sightings.number() for _ in range(len(team))]
+        for each in self._maps:
+            each.widen(beliefs.shape[1])
+            each.borrow(team, numbers, self._now)
 
     # -- what others are told ---------------------------------------------------------------------
 
     def tracks(self, stamp_ns: int) -> Tracks:
         """Return the landmarks as tracks of things at rest, in the frame of the map."""
-        known = self._maps[0]
-        count = len(known.numbers)
-        order = np.argsort(known.numbers)
-        states = np.zeros((count, 6))
-        states[:, :2] = known.filter.places[order]
-        states[:, 2] = known.solids[order, 0]
-        covariances = np.repeat(FLOOR_M**2 * np.eye(6)[None], count, axis=0)
-        covariances[:, :2, :2] += known.filter.covariances[order]
-        names = tuple(self._evidence.names)
-        labels = widened(known.labels[order], 1 + len(names))
-        shares = np.exp(labels - np.logaddexp.reduce(labels, axis=1, keepdims=True))
-        return Tracks(
-            np.array(known.numbers, np.int64)[order],
-            states,
-            covariances,
-            known.solids[order][:, (1, 1, 2)],
-            np.zeros(count),
-            1.0 / (1.0 + np.exp(-known.odds[order])),
-            (known.first_s[order] * SECOND).astype(np.int64),
-            np.minimum((known.seen_s[order] * SECOND).astype(np.int64), stamp_ns),
-            names,
-            np.log(np.maximum(shares[:, 1:], 1e-9)).reshape(count, len(names)),
-        )
-
-
-def _news(before: Floats, now: Floats) -> Floats:
-    """Return which share of a glimpse is more than the last one has shown."""
-    return np.asarray(np.maximum(1.0 - np.exp(-((now - before) / FADE).sum(axis=-1)), NEWS_MIN))
+        return self._maps[0].tracks(stamp_ns, self._labels.names, self._settings.density)

@@ -76,7 +76,11 @@ class Landmarks:
 
     def first(self, count: int) -> Landmarks:
         """Return the surest of them."""
-        return Landmarks(self.places[:count], self.beliefs[:count], self.deviations[:count])
+        return self.take(slice(count))
+
+    def take(self, which: Integers | slice) -> Landmarks:
+        """Return some of them."""
+        return Landmarks(self.places[which], self.beliefs[which], self.deviations[which])
 
 
 def deviations(covariances: Floats) -> Floats:

@@ -10,13 +10,13 @@ robot: it lasts when the one that has founded it starts again.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.estimates import Estimates
-from swarm_consensus.perception.object_map.pages import ANGLE_RAD, LENGTH_M, Placement
+from swarm_consensus.perception.object_map.pages import ANGLE_RAD, LENGTH_M, Page, Placement
 
 # Name of a common frame: when it was founded, and by which robot. The older one counts.
 FrameName = tuple[int, str]
@@ -32,11 +32,13 @@ class Told:
     :param tracks: each in the frame of its robot; None: there are none.
     :param placements: where these frames are, as far as their robots know.
     :param frame: number of the frame in which this robot has said its tracks; 0: it has said none.
+    :param first_pages: of all robots, with their poses.
     """
 
     tracks: Estimates | None
     placements: Mapping[str, Placement | None]
     frame: int
+    first_pages: Mapping[str, Page] = field(default_factory=dict)
 
 
 def frame_name(placed: Placement) -> FrameName:
@@ -46,7 +48,7 @@ def frame_name(placed: Placement) -> FrameName:
 
 def placement(frame: FrameName, since_us: int, way: Alignment) -> Placement:
     """Return what a robot says of the way from its frame to a common one."""
-    x, y = (_whole(each, LENGTH_M) for each in way.shift.tolist())
+    x, y = (round(each / LENGTH_M) for each in way.shift.tolist())
     turn = float(np.arctan2(np.sin(way.heading), np.cos(way.heading)))
     return Placement(
         *frame,
