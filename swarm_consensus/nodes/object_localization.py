@@ -21,7 +21,7 @@ from tf2_msgs.msg import TFMessage
 from swarm_consensus.nodes.node_part import PartContext
 from swarm_consensus.nodes.object_topics import ObjectTopics
 from swarm_consensus.nodes.perception_messages import Step
-from swarm_consensus.nodes.transform_topics import DEPTH, TF
+from swarm_consensus.nodes.transform_topics import DEPTH
 from swarm_consensus.perception.detections import Detections
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.landmark_frames import Memory
@@ -57,7 +57,10 @@ class LocalizedObjectTopics(ObjectTopics):
         self._robot = context.config.robot
         self._slam = SlamSettings(range_m=context.values['tracks_range'])
         self._tracking.listener = self._on_look
-        self._transforms = self._advertise(TFMessage, TF, BROADCAST)
+        self._transforms = {
+            topic: self._advertise(TFMessage, topic, BROADCAST)
+            for topic in self._transform_feed.topics
+        }
         self._poses = self._advertise(PoseWithCovarianceStamped, 'localization_pose', POSE)
         self._own_stamps: deque[int] = deque(maxlen=STAMPS_MAX)
         self._worker: ThreadPoolExecutor | None = None
@@ -225,7 +228,8 @@ class LocalizedObjectTopics(ObjectTopics):
         if self._own_stamps and self._own_stamps[-1] == stamp_ns:
             return  # a simulation that stands still
         self._own_stamps.append(stamp_ns)
-        self._transforms.publish(TFMessage(transforms=[_transform(odom, stamp_ns, way)]))
+        publisher = self._transforms[self._transform_feed.topic]
+        publisher.publish(TFMessage(transforms=[_transform(odom, stamp_ns, way)]))
 
     def _has_parent(self, odom: str, now_ns: int) -> bool:
         """Return whether something else says where the odometry begins, and say so once."""
