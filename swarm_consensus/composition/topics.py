@@ -310,7 +310,7 @@ TOPICS: tuple[Name, ...] = (
         'tf2_msgs/msg/TFMessage',
         (*_TRANSFORMED, (CONSENSUS_NODE, End.PUBLISHER)),
         'Transforms, for places, tracks and nav_worker. With `map_from_objects`, consensus_node '
-        'publishes `map` -> `odom`.',
+        'publishes `map` -> `odom`. Unless it is renamed, `tf` of the robot takes precedence.',
     ),
     Name(
         'tf_static',

@@ -125,6 +125,6 @@ def _focal(matrix: Floats, name: str) -> Floats:
 
 def _rotation(r: Sequence[float]) -> Floats:
     matrix = np.array(r, np.float64).reshape(3, 3)
-    if not np.allclose(matrix @ matrix.T, np.eye(3), atol=1e-3):
+    if not (np.abs(matrix).max() < 2.0 and np.allclose(matrix @ matrix.T, np.eye(3), atol=1e-3)):
         raise PerceptionError('bad_camera_info', f'camera_info: r is not a rotation: {r}')
     return matrix

@@ -114,7 +114,7 @@ class _Scene:
         self._height = samples.height
         if self._height is not None and distance.size:
             self._edges[:] = True
-            self._standing = self._height > np.quantile(self._height, 0.02) + _floor(distance)
+            self._standing = self._height > _lowest(self._height) + _floor(distance)
 
     def fit(self, near: float) -> float:
         """Return the likelihood that the surface at a distance is the object; 1: it fits."""
@@ -171,13 +171,19 @@ class _Scene:
         itself = self._inside & (np.abs(self._distance - near) < _gap(near))
         if self._height is None or not itself.any():
             return self._standing
-        foot = np.quantile(self._height[itself], 0.02)
+        foot = _lowest(self._height[itself])
         return self._standing & (np.abs(self._height - foot) > _floor(self._distance))
 
 
 def _present(bands: Flags, surface: Flags, share: float = PRESENT) -> Flags:
     """Return in which bands a surface has more than a share of the measurements."""
     return np.asarray((bands & surface).sum(axis=1) > share * bands.sum(axis=1))
+
+
+def _lowest(heights: Floats) -> float:
+    """Return the lowest height, apart from 2 % of outliers."""
+    outliers = heights.size // 50
+    return float(np.partition(heights, outliers)[outliers])
 
 
 def _gap(distance: Distance) -> Distance:

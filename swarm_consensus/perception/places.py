@@ -134,11 +134,14 @@ def from_depth(
         lambda box, before: depth_in(picture, box, before),
     )
     error_px = max(EDGE_DEVIATIONS * noise.box_px, 1.0 / scale[0])
+    slopes = _slopes(view, boxes)
 
     def read(number: int, box: Floats) -> Reading:
         found = samples_in(picture, surroundings(box, error_px) * scale)
         x, y = found.x / scale[0], found.y / scale[1]
-        samples = Samples(x, y, found.distance, found.distance * _slopes(view, box, x, y))
+        corner, across, up = slopes[number]
+        slope = corner + across * (x - box[0]) + up * (box[3] - y)
+        samples = Samples(x, y, found.distance, found.distance * slope)
         return examine(samples, box, distances.of(number), camera.focal[0], error_px)
 
     return _from_depths(view, boxes, read, noise)
@@ -197,13 +200,17 @@ def _from_depths(
     return _locate(view, boxes, measure, distance, noise)
 
 
-def _slopes(view: CameraView, box: Floats, x: Floats, y: Floats) -> Floats:
-    """Return the height per metre of depth at pixels; linearized over a box, which is faster."""
-    rays = view.camera.rays(box[[[0, 3], [2, 3], [0, 1]]] - 0.5)
+def _slopes(view: CameraView, boxes: Floats) -> Floats:
+    """
+    Return the height per metre of depth, linearized over each box; undistorting samples is slow.
+
+    :returns: its value at the lower left corner, and its change per pixel to the right and upwards.
+    """
+    rays = view.camera.rays(boxes[:, [0, 3, 2, 3, 0, 1]].reshape(-1, 2) - 0.5)
     with np.errstate(all='ignore'):
-        corner, right, top = rays @ view.pose.rotation[2] / rays[:, 2]
-    across, up = (x - box[0]) / (box[2] - box[0]), (box[3] - y) / (box[3] - box[1])
-    return np.asarray(corner + (right - corner) * across + (top - corner) * up)
+        slopes = (rays @ view.pose.rotation[2] / rays[:, 2]).reshape(-1, 3)
+        slopes[:, 1:] = (slopes[:, 1:] - slopes[:, :1]) / (boxes[:, 2:] - boxes[:, :2])
+    return np.asarray(slopes)
 
 
 def from_scan(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:

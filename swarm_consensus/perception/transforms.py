@@ -27,6 +27,8 @@ Vector = tuple[float, float, float]
 WINDOW_S = 35.0
 SAMPLES_MAX = 2_000  # of a frame
 FRAMES_MAX = 2_000
+# As far as the coordinates of tasks and objects reach; much larger ones overflow when squared.
+TRANSLATION_MAX_M = 1e9
 # How far the square of a quaternion's length may be from 1, as in tf2.
 LENGTH_TOLERANCE = 0.01
 # Of a robot, z up, the better one first: that on the ground (REP 105 and 120).
@@ -79,7 +81,8 @@ class TransformBuffer:
         # Of ROS 1, where some drivers come from.
         parent, child = parent.lstrip('/'), child.lstrip('/')
         square = sum(each * each for each in rotation)
-        if not abs(square - 1.0) <= LENGTH_TOLERANCE or not math.isfinite(sum(translation)):
+        is_near = all(abs(each) <= TRANSLATION_MAX_M for each in translation)
+        if not (is_near and abs(square - 1.0) <= LENGTH_TOLERANCE):
             raise _bad(
                 f'the transform {parent} -> {child} is none: translation {list(translation)}, '
                 f'quaternion {list(rotation)}'

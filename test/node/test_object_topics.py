@@ -186,8 +186,10 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
     swarm = RobotProcesses(processes, 2, {'map_from_objects': True})
     swarm.start_all()
     with NodeProbe('/robot_1') as probe:
-        tf = probe.publisher(TFMessage, '/tf')
-        found = probe.collect(TFMessage, '/tf')
+        # Each robot publishes map -> odom on the topic that has its odometry.
+        topics = {'robot_1': '/tf', 'robot_2': '/robot_2/tf'}
+        tf = {name: probe.publisher(TFMessage, topic) for name, topic in topics.items()}
+        found = {name: probe.collect(TFMessage, topic) for name, topic in topics.items()}
         maps = {name: probe.collect(ObjectMap, f'/{name}/object_map', LATCHED) for name in STANDS}
         states = probe.collect(DiagnosticArray, '/diagnostics')
         detections = {
@@ -196,14 +198,15 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
             )
             for name in STANDS
         }
-        for publisher in (tf, *detections.values()):
+        for publisher in (*tf.values(), *detections.values()):
             probe.wait_for_subscriber(publisher)
 
         def look() -> None:
             """Let both robots see all things once more."""
             stamp = probe.node.get_clock().now().to_msg()
             for name, (x, y, heading) in STANDS.items():
-                tf.publish(transform(f'{name}/odom', f'{name}/base_link', stamp, ODOMETRY[name]))
+                moved = transform(f'{name}/odom', f'{name}/base_link', stamp, ODOMETRY[name])
+                tf[name].publish(moved)
                 message = Detection3DArray()
                 for (there_x, there_y), label in THINGS.items():
                     thing = ObjectHypothesisWithPose()
@@ -220,9 +223,10 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
         def known() -> dict[str, Transform]:
             """Return where the odometry of robots begins on the map."""
             return {
-                each.transforms[0].child_frame_id.partition('/')[0]: pose_of(each)
-                for each in found
-                if each.transforms[0].header.frame_id == 'map'
+                name: pose_of(each)
+                for name, messages in found.items()
+                for each in messages
+                if each.transforms[0].child_frame_id == f'{name}/odom'
             }
 
         def have_all(count: int) -> bool:
@@ -258,7 +262,7 @@ def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
         def is_told() -> bool:
             """Publish the transform of robot_2 as a localization would."""
             stamp = probe.node.get_clock().now().to_msg()
-            tf.publish(transform('map', 'robot_2/odom', stamp, (0.0, 0.0, 0.0)))
+            tf['robot_2'].publish(transform('map', 'robot_2/odom', stamp, (0.0, 0.0, 0.0)))
             look()
             return any(
                 'something else publishes map -> robot_2/odom' in value.value

@@ -245,6 +245,7 @@ def test_a_circle_is_refused_and_named(robot):
     [
         ((float('nan'), 0.0, 0.0), STILL),
         ((0.0, float('inf'), 0.0), STILL),
+        (ahead(1e154), STILL),
         (ahead(1), (0.0, 0.0, 0.0, 0.0)),
         (ahead(1), (0.0, 0.0, 0.0, float('nan'))),
         (ahead(1), (0.0, 0.0, 0.5, 1.0)),
