@@ -17,6 +17,8 @@ Flags = NDArray[np.bool_]
 # Beyond these a standard deviation in m is no measurement, and numbers lose their precision.
 DEVIATION_MIN, DEVIATION_MAX = 1e-4, 1e3
 ASYMMETRY_MAX = 1e-3
+# The range of the coordinates of tasks and of the shared map.
+POSITION_MAX_M = 1e9
 # A thing hides what is behind it by more than this, in m.
 BEHIND_MIN = 0.05
 
@@ -101,7 +103,7 @@ def usable(positions: Floats, covariances: Floats) -> tuple[Flags, PerceptionErr
     :param positions: [detections, 3].
     :param covariances: [detections, 3, 3].
     """
-    finite = np.asarray(np.isfinite(positions).all(axis=1))
+    finite = np.asarray((np.abs(positions) <= POSITION_MAX_M).all(axis=1))
     known = np.asarray(np.isfinite(covariances).all(axis=(1, 2)))
     tidy = np.where(known[:, None, None], covariances, np.eye(3))
     spread = np.abs(tidy).max(axis=(1, 2))

@@ -300,11 +300,12 @@ def test_a_thing_of_which_only_the_direction_is_known_stays_one(
     assert ours.tracks(stamp_ns).numbers.tolist() == [1]
 
 
-def test_a_position_that_is_no_number_is_refused() -> None:
+@pytest.mark.parametrize('value', [math.inf, math.nan, 1e154])
+def test_an_impossible_position_is_refused(value: float) -> None:
     scene = Scene(7, 4, sensing=Sensing(detected=1.0))
     scene.step()
     detections = scene.look()
-    detections.positions[2, 0] = math.inf
+    detections.positions[2, 0] = value
     ours = tracker()
     problem = ours.update(detections, scene.stamp_ns)
     assert problem is not None and problem.counter == 'bad_position'
