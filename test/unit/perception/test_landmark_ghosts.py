@@ -159,8 +159,10 @@ def test_an_inexact_landmark_is_not_reported_if_the_team_has_its_object_beside_i
 
 def test_inexact_landmarks_that_are_detected_together_are_no_duplicates() -> None:
     robot = Robot()
-    robot.see([('cup', (6.0, 0.0)), ('cup', (6.0, 0.7))], 12, error=0.4)
-    assert len(robot.places()) == 2
+    robot.see(ROOM[:3], 6)
+    robot.see([('cup', (6.0, 0.0)), ('cup', (6.0, 0.6))], 12, error=0.4)
+    robot.see([('cup', (6.0, 0.0))], 8, error=0.4)
+    assert len(robot.places()) == 5
 
 
 @pytest.mark.parametrize(('images', 'remains'), [(16, False), (240, True)])
