@@ -187,7 +187,10 @@ class TrackTopics(NodePart):
             matched.look_for_publisher()
         self._step()
         tracking = self._tracking
-        own_pose = self._pose_topic if tracking.pose.is_given(tracking.frame) else 'assumed'
+        own_pose = self._pose_topic or 'assumed'
+        if self._pose_topic and not tracking.pose.is_given(tracking.frame):
+            topic = self._node.resolve_topic_name(self._pose_topic)
+            own_pose = f'assumed; no pose in the frame of the tracks came on {topic}'
         silent = [each.name for each in self._cameras if each.is_silent]
         if not self._has_detections:
             silent.insert(0, self._node.resolve_topic_name('detections_3d'))

@@ -83,8 +83,8 @@ class TransformFeed:
             steps = [step for step in steps if step.child.lstrip('/') not in self._namespaced]
         # A message that rearranges the tree may form a circle until its last transform is in.
         for step in [step for step in steps if self._add(step, static, is_global)]:
-            if error := self._add(step, static, is_global):
-                self._problems.add(error)
+            if problem := self._add(step, static, is_global):
+                self._problems.add(problem)
         self._came(frames)
 
     def _add(self, step: Step, static: bool, is_global: bool) -> PerceptionError | None:

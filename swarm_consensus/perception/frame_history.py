@@ -17,8 +17,6 @@ import numpy as np
 from swarm_consensus.perception.rigid import Quaternion, Transform, matrix, slerp
 from swarm_consensus.protocols.values import value
 
-Vector = tuple[float, float, float]
-
 SECOND = 1_000_000_000
 # So many stamps in a row behind the newest one: a simulation or a recording restarted.
 BEHIND_MAX = 10
@@ -38,7 +36,7 @@ class Sample:
     """The pose of a frame in its parent."""
 
     parent: str
-    translation: Vector
+    translation: tuple[float, float, float]
     rotation: Quaternion
 
     def transform(self) -> Transform:

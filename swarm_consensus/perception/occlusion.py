@@ -164,7 +164,7 @@ class _Scene:
     def hidden(self, near: float) -> Flags:
         """Return the edges outside of which there is something nearer than a distance."""
         nearer = self._off_support(near) & (self._distance < near - _gap(near))
-        return self._edges & _present(self._outer, nearer, HIDING)
+        return np.asarray(self._edges & _present(self._outer, nearer, HIDING))
 
     def _off_support(self, near: float) -> Flags:
         """Return the measurements off the floor, and off the table on which an object may stand."""
@@ -172,7 +172,7 @@ class _Scene:
         if self._height is None or not itself.any():
             return self._standing
         foot = _lowest(self._height[itself])
-        return self._standing & (np.abs(self._height - foot) > _floor(self._distance))
+        return np.asarray(self._standing & (np.abs(self._height - foot) > _floor(self._distance)))
 
 
 def _present(bands: Flags, surface: Flags, share: float = PRESENT) -> Flags:

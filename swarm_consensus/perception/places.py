@@ -191,7 +191,8 @@ def _from_depths(
         reading = read(number, box)
         depth = reading.distance
         deviation = math.hypot(noise.depth * depth * depth, range_m, reading.doubt / along[number])
-        return Measure(depth / along[number], deviation, THICKNESS * reading.breadth, reading.hidden)
+        thickness = THICKNESS * reading.breadth
+        return Measure(depth / along[number], deviation, thickness, reading.hidden)
 
     def distance(seen: Sighting, near_side: Floats) -> Floats:
         ahead = np.einsum('ij,ij->i', seen.middle, seen.ahead)

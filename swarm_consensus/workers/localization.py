@@ -13,6 +13,7 @@ from rclpy.qos import QoSProfile
 from swarm_consensus.nodes.transform_topics import feed_transforms
 from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.transforms import BASE_FRAMES, TransformBuffer
+from swarm_consensus.protocols.allocation.values import NUMBER_MAX
 from swarm_consensus.protocols.values import value
 
 
@@ -99,6 +100,8 @@ class Localization:
             smooth = self._pose(frames[-1], frames[0], stamp_ns)
         except PerceptionError as error:
             return str(error)
+        if max(abs(x_m), abs(y_m)) > NUMBER_MAX:
+            return f'the position {x_m:g}, {y_m:g} in {self._map} is beyond {NUMBER_MAX:g} m'
         if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
             # Odometry that is missing, static or left at the identity measures nothing.
             smooth = x_m, y_m, yaw

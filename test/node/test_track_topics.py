@@ -192,6 +192,7 @@ def test_the_transforms_in_the_namespace_of_the_robot_take_precedence(probe: Nod
     another_robot(probe)
     probe.wait_for(lambda: driver.move() or values(driver).get('transforms') == '/robot_1/tf')
     assert values(driver)['nothing came on'] == '/robot_1/detections_3d'
+    assert values(driver)['own pose'].endswith('came on /robot_1/amcl_pose')
     for _ in range(5):
         driver.see(2.0)
     (cup,) = driver.see_until(2.0, things=1).detections

@@ -63,3 +63,10 @@ def test_unset_fields_are_named_and_a_stamp_from_the_future_ages() -> None:
     frames.send('/tf', 'map', 'base_link', 5.0, stamp_s=1000)
     assert frames.find().x_m == 5.0
     assert '3.0 s old' in frames.find(4)
+
+
+def test_a_position_beyond_the_range_of_tasks_is_refused() -> None:
+    frames = Frames()
+    frames.send('/tf', 'map', 'odom', 1e9)
+    frames.send('/tf', 'odom', 'base_link', 1e9)
+    assert 'beyond 1e+09 m' in frames.find()
