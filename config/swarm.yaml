@@ -118,7 +118,7 @@ topics:
   # Topic. With `map_from_objects`: where this robot is in `map`, with the covariance.
   #localization_pose: localization_pose
   # Topic. Transforms, for places, tracks and nav_worker. With `map_from_objects`, consensus_node
-  # publishes `map` -> `odom`.
+  # publishes `map` -> `odom`. Unless it is renamed, `tf` of the robot takes precedence.
   #tf: /tf
   # Topic. Transforms that do not change, for places, tracks and nav_worker.
   #tf_static: /tf_static
@@ -482,8 +482,8 @@ consensus:
   #tracks_range: 5.0
   # Probability that an object in view is detected. Between 0.01 and 0.999.
   #tracks_detected: 0.9
-  # A track is published only if its object exists with at least this probability. Between 0 and
-  # 0.999.
+  # A track is published only if its detections recur with at least this probability, which keeps
+  # out single false ones. The probability that its object exists can be lower. Between 0 and 0.999.
   #tracks_existence_min: 0.8
 
 # One inference_node for each entry. For each:
@@ -528,7 +528,7 @@ inference:
   # What the outputs of the model stand for, in order. In swarm.yaml the default is the labels of
   # the subject. A detector may name them itself.
   #labels: []
-  # Path of a text file with one label per line, instead of `labels`.
+  # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
   #labels_file: ""
   # Put the labels into each belief. Otherwise only their hash. Can be changed while the node runs.
   #send_labels: true
@@ -538,6 +538,11 @@ inference:
   # Layout of the outputs of a detector, as docs/detectors.md lists them. `auto`: recognised from
   # the model. One of auto, yolov5, yolov8, yolox, end_to_end, rtdetr, detr, ssd.
   #detector: auto
+  # What turns the logits of the layout `detr` into scores. `auto`: as the model records, otherwise
+  # guessed, with a warning. One of auto, sigmoid, softmax.
+  #activation: auto
+  # A detector publishes only these labels. Empty: all except the background.
+  #classes: []
   # A detector reports only what has a higher score. Between 0 and 1. Can be changed while the node
   # runs.
   #score_min: 0.25
@@ -547,9 +552,10 @@ inference:
   # How many detections in a picture are published at most, those with the highest scores. Between 1
   # and 10000. Can be changed while the node runs.
   #detections_max: 100
-  # What these numbers are. `scores`: a number between 0 and 1 for each label by itself, as from a
-  # Sigmoid. One of logits, probabilities, log_probabilities, scores.
-  #output_kind: logits
+  # What the outputs of a classifier are. `scores`: a number between 0 and 1 for each label by
+  # itself, as from a Sigmoid. `auto`: as the model records, otherwise `logits`. One of auto,
+  # logits, probabilities, log_probabilities, scores.
+  #output_kind: auto
   # Logits are divided by it. Set it above 1 if the model is more sure than it is right. Between
   # 0.01 and 100. Can be changed while the node runs.
   #temperature: 1.0
@@ -574,13 +580,15 @@ inference:
   # How many numbers of a scan or tensor the model takes. 0: as the model says. Between 0 and
   # 100000000 numbers.
   #input_length: 0
-  # How a picture or scan is scaled to the size of the model, without antialiasing. One of nearest,
-  # bilinear.
-  #resize: bilinear
+  # How an image or scan is scaled to the size of the model. `bilinear` is the filter of OpenCV, and
+  # those with antialiasing are the filters of Pillow, for images only. `auto`: as the model
+  # records, otherwise `bilinear`. One of auto, nearest, bilinear, bilinear_antialias,
+  # bicubic_antialias.
+  #resize: auto
   # If picture and model have different proportions: `stretch` the picture, `crop` it to its largest
   # centred part, or put all of it on gray, in the middle (`letterbox`) or in the upper left corner
-  # (`letterbox_corner`). `auto`: `stretch`, and for a detector as its kind is trained. One of auto,
-  # stretch, crop, letterbox, letterbox_corner.
+  # (`letterbox_corner`). `auto`: as the model records, otherwise `stretch`, and for a detector as
+  # its kind is trained. One of auto, stretch, crop, letterbox, letterbox_corner.
   #fit: auto
   # Use only this part of the picture, as fractions: left, top, right, bottom. Empty: all of it.
   # Between 0 and 1.
@@ -588,9 +596,11 @@ inference:
   # Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
   # pixels, otherwise 1. Between -1000000000 and 1000000000.
   #scale: 0.0
-  # Subtracted after scaling: one number for all channels, or one for each. Empty: 0.
+  # Subtracted after scaling: one number for all channels, or one for each. Empty: 0, or as the
+  # model records if `scale` and `std` are not set either.
   #mean: []
-  # Divisor after `mean`: one number for all channels, or one for each. Empty: 1. At least 1e-09.
+  # Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or as the model
+  # records if `scale` and `mean` are not set either. At least 1e-09.
   #std: []
   # Replaces pixels of a float picture that are not finite, before scaling. Between -1000000000 and
   # 1000000000.
@@ -605,6 +615,9 @@ inference:
   #image_pixels_max: 16777216
   # Execution providers of onnxruntime, in order of preference.
   #providers: [CPUExecutionProvider]
+  # Options of the execution providers, each as `<provider>.<option>=<value>`, such as
+  # `tensorrt.trt_fp16_enable=true` or `openvino.device_type=GPU`.
+  #provider_options: []
   # Threads within one operator of the model. 0: one for each core. Between 0 and 256 threads.
   #threads_intra: 1
   # Threads across the operators of the model. Between 0 and 256 threads.
@@ -621,16 +634,18 @@ inference:
   # while the node runs.
   #input_timeout: 5.0
   # How to find the places of detected objects, which are published on `detections_3d`. `depth`: by
-  # a depth picture; `scan`: by a laser scan; `ground`: the objects stand on the ground; `size`:
-  # their heights are known. One of none, depth, scan, ground, size.
+  # a depth image; `scan`: by a laser scan; `cloud`: by a point cloud; `ground`: the objects stand
+  # on the ground; `size`: their heights are known. One of none, depth, scan, cloud, ground, size.
   #places: none
-  # Topic of the depth picture or scan. Empty: `depth/image_raw` beside the picture, or `scan`.
+  # Topic of the depth image (raw or `compressedDepth`), scan or point cloud. Empty:
+  # `depth/image_raw` beside the picture, `scan` or `points`.
   #places_topic: ""
   # Topic with the calibration of the camera. Empty: `camera_info` beside the picture.
   #places_camera_info: ""
   # Frame of the robot with z up. Empty: `base_footprint`, or else `base_link`.
   #places_frame: ""
-  # Height of the ground in that frame. Between -100 and 100 m.
+  # Height of the ground in that frame; negative if the frame is above the floor. Between -100 and
+  # 100 m.
   #places_ground: 0.0
   # Heights of the objects, for `places: size`: `<label>=<m>`, as in `person=1.7`.
   #places_heights: []
@@ -641,8 +656,8 @@ inference:
   #places_depth_deviation: 0.0025
   # Standard deviation of the direction in which the camera looks. Between 0 and 0.5 rad.
   #places_camera_deviation: 0.01
-  # How long detections wait for the depth picture, scan or transform that belongs to their picture.
-  # Between 0 and 10 s.
+  # How long detections wait for the depth image, scan, cloud or transform that belongs to their
+  # image. Between 0 and 10 s.
   #places_wait: 0.5
 
 # Language models that judge a subject: one agent_node for each entry. For each:
@@ -803,10 +818,10 @@ simulation:
 # What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.
 subjects:
   sign:
-    # The possible answers, in the order of the outputs of the models. Empty: the subject is decided
-    # only by proposals.
+    # The possible answers, in the order of the outputs of the models. Empty: the labels that its
+    # classifiers record, or without classifiers it is decided only by proposals.
     labels: [stop, yield, go]
-    # Path of a text file with one label per line, instead of `labels`.
+    # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
     #labels_file: ""
     # How firm an answer is: `fused` never waits for a majority, `agreed` needs no leader and
     # tolerates robots that lie, `committed` goes into the replicated log. One of fused, agreed,

@@ -13,6 +13,8 @@ no object.
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -86,10 +88,8 @@ class Viewpoints:
     def append(self, offsets: Floats, scores: Floats) -> None:
         """Add new objects with their first detections."""
         known, count = len(self.odds), len(offsets)
-        self.odds, self._offsets, self._images, self._scores = (
-            np.concatenate((each, np.zeros((count, *each.shape[1:]), each.dtype)))
-            for each in (self.odds, self._offsets, self._images, self._scores)
-        )
+        self.odds, self._offsets = _extended(self.odds, count), _extended(self._offsets, count)
+        self._images, self._scores = _extended(self._images, count), _extended(self._scores, count)
         self.add(np.arange(known, known + count), offsets, scores)
 
     def add(self, objects: Indices, offsets: Floats, scores: Floats) -> None:
@@ -118,6 +118,10 @@ class Viewpoints:
         weights = np.minimum(self._images[at] / IMAGES_FULL, 1.0)[:, None]
         odds = scores / (1.0 - scores.sum(axis=1, keepdims=True))
         self.odds[objects] = combined(np.expm1(weights * np.log1p(odds)), rows, len(objects))
+
+
+def _extended(array: NDArray[Any], rows: int) -> NDArray[Any]:
+    return np.concatenate((array, np.zeros((rows, *array.shape[1:]), array.dtype)))
 
 
 def _length(vectors: Floats) -> Floats:
