@@ -452,7 +452,7 @@ consensus:
   # objects of all robots on `objects`. All robots need the same `map`, or `map_from_objects`.
   #objects: false
   # For robots that have odometry and no localization: find the frame `map` by objects that several
-  # robots see, and publish `map` -> `odom` on `/tf`. Implies `objects`.
+  # robots see, and publish `map` -> `odom` beside the odometry. Implies `objects`.
   #map_from_objects: false
   # Subject by which the swarm decides what each object is, as `<subject>/object_17`. Its labels are
   # those of the detectors. Empty: `objects` has the likeliest label.

@@ -21,7 +21,7 @@ TRACK_PARAMETERS: tuple[Parameter, ...] = (
         'map_from_objects',
         False,
         'For robots that have odometry and no localization: find the frame `map` by objects that '
-        'several robots see, and publish `map` -> `odom` on `/tf`. Implies `objects`.',
+        'several robots see, and publish `map` -> `odom` beside the odometry. Implies `objects`.',
     ),
     Parameter(
         'objects_subject',
