@@ -41,6 +41,9 @@ SIGN_M = 0.15
 MATE_KEPT_S = 30.0
 # How often the landmarks of the other robots are borrowed anew.
 BORROW_S = 6.0
+# To align sooner, a robot also reports landmarks that are not judged yet. It goes on for this long
+# after the alignment, until those are judged.
+PREVIEW_S = 12.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,7 +139,7 @@ class Localization:
         self._paths = TeamPaths(robot)
         self._frame = 1
         self._look: OdometryLook | None = None
-        self._begun_s = self._fits_s = self._borrowed_s = -math.inf
+        self._begun_s = self._fits_s = self._borrowed_s = self._unplaced_s = -math.inf
 
     def see(self, look: OdometryLook) -> None:
         """Take in what was detected."""
@@ -189,6 +192,8 @@ class Localization:
         if self._look is None or told.tracks is None or told.frame not in (0, self._frame):
             return
         time_s = self._look.detections.stamp_ns / SECOND
+        if self._frames.placed is None:
+            self._unplaced_s = time_s
         self._frames.find(told.tracks, told.placements, round(time_s * 1e6))
         self._paths.update(told.first_pages, self._frames.ways)
         if abs(time_s - self._borrowed_s) >= BORROW_S and (team := self._frames.team_landmarks()):
@@ -212,7 +217,9 @@ class Localization:
         pose = self._slam.pose
         odometry = Alignment(look.heading, look.position, (), 0.0, 0.0)
         own = Alignment(float(pose[2]), pose[:2], (), 0.0, 0.0).after(odometry.inverse())
-        frames, tracks = self._frames, self._slam.tracks(stamp_ns)
+        frames = self._frames
+        is_early = frames.placed is None or stamp_ns / SECOND < self._unplaced_s + PREVIEW_S
+        tracks = self._slam.preview(stamp_ns) if is_early else self._slam.tracks(stamp_ns)
         return Located(
             stamp_ns,
             self._frame,

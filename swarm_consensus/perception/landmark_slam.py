@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Mapping, Sequence
+import copy
 from dataclasses import dataclass, field, replace
 import math
 
@@ -49,6 +50,8 @@ JOIN_PERIOD_S = 6.0
 # The odds that a missed landmark has stayed are the time for which it has rested, plus RESTS_S,
 # against the time since then. They are at least STAYED_MIN, so one miss does not remove it.
 RESTS_S, STAYED_MIN = 30.0, 2.2
+# A preview repeats the work on all waiting moments, so it is only made of maps up to this size.
+PREVIEW_MAX = 30
 # Nearer things may be below or beside the view, in m.
 NEAR_M = 0.6
 # Looks are combined by odometry alone, so a moment ends before the robot has turned this far.
@@ -129,6 +132,7 @@ class LandmarkSlam:
         # The time of the last judged moment, and how far the robot had gone and turned by then.
         self._now = np.zeros(3)
         self._views: set[View] = set()
+        self._preview: LandmarkMap | None = None
 
     @property
     def pose(self) -> Floats:
@@ -198,6 +202,7 @@ class LandmarkSlam:
         self._waiting.append(_Moment(self._looked_s, self._step, glimpses, tuple(self._views)))
         self._step = Step()
         self._views.clear()
+        self._preview = None
 
     # -- what was seen some seconds ago -----------------------------------------------------------
 
@@ -399,6 +404,18 @@ class LandmarkSlam:
             each.borrow(team, numbers, self._now)
 
     # -- what others are told ---------------------------------------------------------------------
+
+    def preview(self, stamp_ns: int) -> Tracks:
+        """Return `tracks` as they would be if the waiting moments were judged now."""
+        if not 0 < len(self._maps[0].numbers) <= PREVIEW_MAX:
+            return self.tracks(stamp_ns)
+        if self._preview is None:
+            twin = copy.copy(self)
+            twin._maps = [self._maps[0].copy()]
+            for moment in copy.deepcopy(self._waiting):
+                twin._judge(moment)
+            self._preview = twin._maps[0]
+        return self._preview.tracks(stamp_ns, self._labels.names, self._settings.density)
 
     def tracks(self, stamp_ns: int) -> Tracks:
         """Return the landmarks as tracks of things at rest, in the frame of the map."""

@@ -240,6 +240,13 @@ def test_a_bend_in_the_map_of_one_robot_does_not_duplicate_objects() -> None:
     assert pair.counts() == [len(ROOM)] * 2
 
 
+def test_robots_align_without_waiting_until_new_objects_are_judged() -> None:
+    pair = Pair()
+    pair.see([ROOM[:1], ROOM[:1]], 12)
+    pair.see([ROOM, ROOM], 8)
+    assert pair.counts() == [len(ROOM)] * 2
+
+
 def test_robots_align_by_objects_with_moderate_scores() -> None:
     pair = Pair()
     pair.see([ROOM, ROOM], 22, score=0.6)
