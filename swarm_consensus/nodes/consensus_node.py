@@ -178,12 +178,12 @@ class ConsensusNode(ManagedNode):
         return self._taps.tap(kind, name, publisher)
 
     def create_subscription(
-        self, kind: Any, topic: str, callback: Any, qos: Any, **options: Any
+        self, msg_type: Any, topic: str, callback: Any, *arguments: Any, **options: Any
     ) -> Any:
         """Create a subscription."""
         if self._name_conflicts is not None and is_own(topic):
             callback = self._name_conflicts.guard_subscription(callback)
-        return super().create_subscription(kind, topic, callback, qos, **options)
+        return super().create_subscription(msg_type, topic, callback, *arguments, **options)
 
     def create_service(self, kind: Any, name: str, callback: Any, **options: Any) -> Any:
         """Create a service."""

@@ -1,4 +1,4 @@
-"""Messages that ended a node, each without the chance of test_extreme_values.py."""
+"""Particular invalid messages do not end a node; test_extreme_values.py sends random ones."""
 
 from __future__ import annotations
 

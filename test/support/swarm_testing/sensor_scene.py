@@ -53,7 +53,7 @@ _SETTINGS = {
     'cloud': {'places_topic': 'camera/points'},
     'size': {'places_heights': ['barrel=0.52']},
 }
-# Settings of a detector for each way to find places.
+# Settings of a detector for each value of `places`, and for compressed depth.
 PLACES = (
     *({'places': mode, **_SETTINGS.get(mode, {})} for mode in _MODES if mode != 'none'),
     {'places': 'depth', 'places_topic': 'camera/depth/image_raw/compressedDepth'},
