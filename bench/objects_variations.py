@@ -1,8 +1,8 @@
 """
 Variations of a recording, so that a result does not depend on one start, one team or one odometry.
 
-Those in `HELD_OUT` were not run while the landmark SLAM was changed. Keep it so: examine a failure
-on the others, or add new ones here.
+Use `EXAMINED` to find the causes of errors. `HELD_OUT` only checks the result: do not choose
+constants by it. Robots that a variation leaves out are still detected, as unknown things that move.
 """
 
 from __future__ import annotations
