@@ -19,7 +19,7 @@ from swarm_consensus.recording.tape import Sent, sent
 from swarm_consensus.recording.told import decision_in
 from swarm_consensus.recording.values import ValueFormError
 from swarm_consensus.runtime.events import Input, Output
-from swarm_consensus.runtime.former_names import FORMER_NAMES
+from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_TEXTS
 from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.storage import StorageFull
@@ -345,7 +345,9 @@ def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None
 
 
 def _named_as_now(output: str) -> str:
-    """Return an output of a recording with the name that its type has now."""
+    """Return an output of a recording with the name that its type has now, in today's words."""
+    for former, now in FORMER_TEXTS.items():
+        output = output.replace(former, now)
     name, bracket, content = output.partition('(')
     return FORMER_NAMES.get(name, name) + bracket + content
 

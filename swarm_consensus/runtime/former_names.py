@@ -62,3 +62,9 @@ EVENT_MODULES = (
     'mission_events',
     'model_events',
 )
+
+# Messages that were reworded; recordings hold the earlier wording.
+FORMER_TEXTS = {
+    'told how it fares, and does no longer': 'no longer publishes on inference_status',
+    'none has come since this robot': 'none has come on the topic belief since this robot',
+}

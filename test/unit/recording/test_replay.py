@@ -36,11 +36,11 @@ from swarm_consensus.recording.journal import (
     read_journal,
 )
 from swarm_consensus.recording.recorder import VALUES, Call, Make, RecordedRuntime, file_of
-from swarm_consensus.recording.replay import Begun, Replayed, replay
+from swarm_consensus.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.recording.values import ValueFormError, Values
 from swarm_consensus.runtime import events
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Input, Output
+from swarm_consensus.runtime.events import Input, Notice, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.shared_events import SharedRequest
@@ -573,3 +573,10 @@ def test_what_is_said_while_the_disk_is_slow_is_said_again(
     (path,) = [path for path in studio.configs if path.name.startswith(robot)]
     replayed = studio.replay(path)
     assert replayed.whole and replayed.divergence is None
+
+
+def test_a_reworded_message_is_no_divergence() -> None:
+    recorded = [repr(Notice('its node told how it fares, and does no longer'))]
+    _compare_outputs(recorded, [Notice('its node no longer publishes on inference_status')])
+    with pytest.raises(Exception, match='tells'):
+        _compare_outputs(recorded, [Notice('its node has ended')])
