@@ -6,6 +6,7 @@ import argparse
 from pathlib import Path
 import sys
 
+from swarm_consensus.cli._printing import print_json
 from swarm_consensus.composition.foxglove import foxglove_json
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm_file import load_swarm
@@ -23,7 +24,7 @@ def run(arguments: argparse.Namespace) -> int:
         # The models of the robots need not be on the machine of whoever looks on.
         text = foxglove_json(load_swarm(arguments.file, robots=[]))
         if arguments.output is None:
-            print(text, end='')
+            print_json(text.rstrip('\n'))
         else:
             arguments.output.write_text(text, encoding='utf-8')
     except (SwarmFileError, OSError) as error:

@@ -9,7 +9,6 @@ from collections.abc import Awaitable, Callable
 from contextlib import closing
 from datetime import datetime
 from importlib.util import find_spec
-import json
 from pathlib import Path
 import sys
 import time
@@ -17,9 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._kafka import kafka_target
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.cli._printing import escaped, print_json
 from swarm_consensus.cli._times import since_1970
 from swarm_consensus.cli.kv import shown
+from swarm_consensus.protocols.json_text import json_text
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, LogRecord
@@ -57,6 +57,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     export.add_argument('target', help='a new file, or kafka://HOST:PORT/TOPIC')
     export.add_argument('--follow', action='store_true', help='Kafka: go on with new records')
     export.add_argument('--json', action='store_true', help='Kafka: send each record as JSON')
+    for below in (tail, read, export):
+        below.add_argument(
+            '--base64', action='store_true', help='with --json: write bytes and uint8[] as base64'
+        )
     export.add_argument(
         '--kafka-config', type=Path, metavar='FILE', help='settings of librdkafka, as name=value'
     )
@@ -68,6 +72,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
+    if getattr(arguments, 'base64', False) and not arguments.json:
+        print('--base64 needs --json', file=sys.stderr)
+        return 1
     question = _QUESTIONS[arguments.action]
     try:
         return ask(arguments, lambda client: question(arguments, client))
@@ -86,38 +93,27 @@ def _text(record: LogRecord) -> str:
     if record.encoding != 'cdr':
         return shown(record.data)
     try:
-        return json.dumps(_plain(record.value), ensure_ascii=False)
+        return json_text(record.value)
     except ValueError:
         return f'<{record.type}, {len(record.data)} bytes>'
 
 
-def _plain(value: Any) -> Any:
-    """Return a ROS message as plain data."""
-    if hasattr(value, 'get_fields_and_field_types'):
-        return {name: _plain(getattr(value, name)) for name in value.get_fields_and_field_types()}
-    if isinstance(value, str | bool | int | float):
-        return value
-    if isinstance(value, bytes):
-        return value.decode(errors='replace')
-    if hasattr(value, 'tolist'):
-        # Arrays of a fixed size are numpy's, whose numbers JSON does not take.
-        return value.tolist()
-    return [_plain(each) for each in value]
-
-
-def as_json(record: LogRecord) -> str:
-    """Return a record as a line of JSON."""
+def as_json(record: LogRecord, bytes_as_base64: bool = False) -> str:
+    """Return a record as a line of JSON; see `json_text`."""
     fields: dict[str, Any] = {'offset': record.offset, 'time': record.time_ns * 1e-9}
     if record.key:
         fields['key'] = record.key
     try:
-        fields['value'] = record.value if record.encoding == 'json' else _plain(record.value)
+        value = record.value
     except ValueError:
-        fields['value'] = _plain(record.data)
-    if isinstance(fields['value'], str) and '\ufffd' in fields['value']:
-        # What is no text would be lost otherwise.
-        fields['base64'] = base64.b64encode(record.data).decode()
-    return json.dumps(fields, ensure_ascii=False)
+        value = record.data
+    fields['value'] = value
+    if isinstance(value, bytes) and not bytes_as_base64:
+        fields['value'] = value.decode(errors='replace')
+        if '\ufffd' in fields['value']:
+            # Bytes that are not UTF-8 would be lost otherwise.
+            fields['base64'] = base64.b64encode(value).decode()
+    return json_text(fields, bytes_as_base64=bytes_as_base64)
 
 
 def _since(arguments: argparse.Namespace) -> float | None:
@@ -155,7 +151,10 @@ async def _print(arguments: argparse.Namespace, records: LogReader) -> int:
         except RecordsGoneError as error:
             print(error, file=sys.stderr)
             continue
-        print(escaped(as_json(record) if arguments.json else line(record)), flush=True)
+        if arguments.json:
+            print_json(as_json(record, arguments.base64))
+        else:
+            print(escaped(line(record)), flush=True)
         left -= 1
         if left == 0:
             return 0
@@ -235,7 +234,7 @@ async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioSwarmCl
         *(_log(arguments, client), arguments.stream, topic),
         follow=arguments.follow, timeout_s=timeout_s, warn=_warn,
     )  # fmt: skip
-    encode = (lambda record: as_json(record).encode()) if arguments.json else None
+    encode = (lambda record: as_json(record, arguments.base64).encode()) if arguments.json else None
     with closing(topic):
         count = await export.run(arguments.offset, since, encode)
     print(f'{count} records to {arguments.target}')

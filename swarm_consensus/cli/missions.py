@@ -10,7 +10,8 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._asking import ask, robot_actions
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.cli._printing import escaped, print_json
+from swarm_consensus.protocols.json_text import json_text
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, MissionChange, MissionReport
@@ -143,7 +144,7 @@ async def _query(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     if found.reason:
         print(escaped(found.reason), file=sys.stderr)
         return 1
-    print(json.dumps(found.answer))
+    print_json(json_text(found.answer))
     return 0
 
 
@@ -157,7 +158,7 @@ async def _wait(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
             break
         await asyncio.sleep(POLL_S)
     if mission.status.name == 'COMPLETED':
-        print(json.dumps(mission.result))
+        print_json(json_text(mission.result))
         return 0
     print(escaped(row(mission)), file=sys.stderr)
     return 1

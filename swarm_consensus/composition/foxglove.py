@@ -8,13 +8,13 @@ variables: the subject, the label whose likelihood is drawn, the class of traffi
 from __future__ import annotations
 
 from collections.abc import Sequence
-import json
 from typing import Any
 
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.renaming import resolved
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
+from swarm_consensus.protocols.json_text import json_text
 
 Panel = dict[str, Any]
 # By name of a panel what it is set to; by the place of each on the screen, a tree of halves.
@@ -103,7 +103,7 @@ def foxglove_layout(swarm: Swarm) -> Layout:
 
 def foxglove_json(swarm: Swarm) -> str:
     """Return the layout as the text of a file."""
-    return json.dumps(foxglove_layout(swarm), indent=2, ensure_ascii=False) + '\n'
+    return json_text(foxglove_layout(swarm), indent=2) + '\n'
 
 
 def _labels_max(swarm: Swarm) -> int:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Collection
 from importlib.util import find_spec
-import json
 import logging
 from pathlib import Path
 from typing import Any, TypeVar
@@ -31,6 +30,7 @@ from swarm_consensus.client import (
 from swarm_consensus.live.access import Access
 from swarm_consensus.live.client_pool import ClientPool
 from swarm_consensus.live.listener import Listener
+from swarm_consensus.protocols.json_text import json_text
 from swarm_consensus.protocols.values import value
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import Snapshot
@@ -175,7 +175,7 @@ class Dashboard:
         return web.Response(body=document(await self._look()), content_type='application/json')
 
     async def _may(self, _request: web.Request) -> web.StreamResponse:
-        return web.json_response(
+        return _json_response(
             {'read_only': self._access.read_only, 'plots': plotly_file() is not None}
         )
 
@@ -239,7 +239,7 @@ class Dashboard:
             raise _refusal(web.HTTPBadRequest, str(error)) from None
         except SwarmClientError as error:
             raise _refusal(web.HTTPServiceUnavailable, str(error)) from None
-        return web.json_response({'robot': robot, **_answer(answer)})
+        return _json_response({'robot': robot, **_answer(answer)})
 
     async def _transfer(self, request: web.Request) -> web.StreamResponse:
         await self._authorize(request)
@@ -256,7 +256,7 @@ class Dashboard:
             raise _refusal(web.HTTPBadRequest, str(error)) from None
         except SwarmClientError as error:
             raise _refusal(web.HTTPServiceUnavailable, str(error)) from None
-        return web.json_response(
+        return _json_response(
             {
                 'robot': robot,
                 'status': answer.status.name,
@@ -287,7 +287,7 @@ class Dashboard:
             for each in answer.robots
             if each.motion is not Motion.AT_REST
         ]
-        return web.json_response(
+        return _json_response(
             {
                 'status': 'DECIDED' if answer.at_rest else 'NOT ALL AT REST',
                 'reason': answer.reason or ', '.join(moving),
@@ -310,7 +310,7 @@ class Dashboard:
             )
         except ValueError as error:
             raise _refusal(web.HTTPBadRequest, str(error)) from None
-        return web.json_response(
+        return _json_response(
             {'status': answer.status.name, 'reason': answer.reason, 'stops': answer.stops}
         )
 
@@ -320,7 +320,7 @@ class Dashboard:
         await _fields(request)
         questions = await self._ask_any(questions_now)
         shown = ('key', 'index', 'asker', 'tool', 'arguments')
-        return web.json_response(
+        return _json_response(
             {'questions': [{name: getattr(each, name) for name in shown} for each in questions]}
         )
 
@@ -337,7 +337,7 @@ class Dashboard:
             return TOO_LATE
 
         problem = await self._ask_any(answering)
-        return web.json_response(
+        return _json_response(
             {'status': 'REFUSED' if problem else 'DECIDED', 'reason': problem}
         )
 
@@ -400,8 +400,12 @@ async def _add_headers(_request: web.Request, response: web.StreamResponse) -> N
         response.headers.setdefault(name, header)
 
 
+def _json_response(fields: object) -> web.Response:
+    return web.json_response(text=json_text(fields))
+
+
 def _refusal(kind: type[web.HTTPException], reason: str) -> web.HTTPException:
-    return kind(text=json.dumps({'error': reason}), content_type='application/json')
+    return kind(text=json_text({'error': reason}), content_type='application/json')
 
 
 async def _fields(request: web.Request, **kinds: type) -> dict[str, Any]:
