@@ -28,6 +28,8 @@ from swarm_consensus.storage.folder import (
 
 # No stream has a name that begins so: in these folders are copies, by who writes them.
 COPIES = '@'
+# A stream name cannot begin with a dot. Release 0.2.0 used a name that a stream can have.
+LOCK_FILE, OLD_LOCK_FILE = '.lock', 'lock'
 
 
 @value
@@ -97,10 +99,13 @@ class Folders:
         if not make and not folder.is_dir():
             return None
         try:
-            make_folder(folder)
             if self._lock is None:
-                self._lock = FolderLock(self._folder, self._robot)
-        except StorageError as error:
+                make_folder(self._folder)
+                self._lock = FolderLock(self._folder, self._robot, LOCK_FILE)
+            if folder == self._folder / OLD_LOCK_FILE and folder.is_file():
+                folder.unlink()
+            make_folder(folder)
+        except (StorageError, OSError) as error:
             raise StreamError(str(error)) from None
         return Folder(folder)
 

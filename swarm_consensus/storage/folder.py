@@ -124,11 +124,12 @@ class FolderLock:
     The lock is the kernel's: it goes with the process, however that ends, so a lock file that is
     left behind means nothing. The file says who holds it.
 
+    :param name: of the lock file.
     :raises StorageLocked: another process holds it; names that process and robot.
     """
 
-    def __init__(self, folder: Path, robot: str) -> None:
-        self.path = folder / LOCK_FILE
+    def __init__(self, folder: Path, robot: str, name: str = LOCK_FILE) -> None:
+        self.path = folder / name
         try:
             self._descriptor = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         except OSError as error:
