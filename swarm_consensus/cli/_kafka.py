@@ -6,6 +6,9 @@ from pathlib import Path
 import re
 
 _ADDRESS = re.compile(r'kafka://(?P<servers>[^/@\s]+)/(?P<topic>[A-Za-z0-9._-]{1,249})')
+_QUOTED = re.compile(r"""(?P<value>"[^"]*"|'[^']*')\s*(#.*)?""")
+# A '#' that is part of a word starts no comment: passwords contain it.
+_COMMENT = re.compile(r'\s+#.*|^#(\s.*)?$')
 
 
 def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
@@ -33,9 +36,22 @@ def _settings(file: Path) -> dict[str, str]:
         raise ValueError(f'{file}: no text in UTF-8') from None
     settings = {}
     for number, line in enumerate(map(str.strip, lines), start=1):
-        if line and not line.startswith('#'):
+        if line and not line.startswith(('#', ';', '!')):
             name, equals, value = line.partition('=')
             if not equals:
                 raise ValueError(f'{file}:{number}: write name=value')
-            settings[name.strip()] = value.strip()
+            settings[name.strip()] = _value(value.strip(), f'{file}:{number}')
     return settings
+
+
+def _value(text: str, where: str) -> str:
+    """Return a value without its quotes and comment. Errors omit it, as it may be a password."""
+    if not text.startswith(('"', "'")):
+        return _COMMENT.sub('', text)
+    quoted = _QUOTED.fullmatch(text)
+    if quoted is None:
+        raise ValueError(
+            f'{where}: the value must end with the quote that it begins with; if it contains '
+            'a quote, enclose it in the other kind'
+        )
+    return quoted['value'][1:-1]

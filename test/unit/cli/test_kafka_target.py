@@ -23,3 +23,35 @@ def test_settings_are_read_and_a_wrong_line_is_named_but_not_shown(tmp_path):
     file.write_text('\nsecret\n')
     with pytest.raises(ValueError, match=r'conf:2: write name=value$'):
         kafka_target('kafka://a/t', file)
+
+
+@pytest.mark.parametrize(
+    ('written', 'meant'),
+    [
+        ('"SASL_SSL"', 'SASL_SSL'),
+        ("' two words '", ' two words '),
+        ('SASL_SSL   # as at the site', 'SASL_SSL'),
+        ('SASL_SSL\t#"quoted"', 'SASL_SSL'),
+        ('"a # b" # the "old" one', 'a # b'),
+        ('"a"#comment', 'a'),
+        ('\'say "hi"\'', 'say "hi"'),
+        ('""', ''),
+        ('# none yet', ''),
+        ('#pass#word;', '#pass#word;'),
+        ('principal="a b"', 'principal="a b"'),
+        (r'"C:\new"', r'C:\new'),
+    ],
+)
+def test_quotes_and_comments_are_not_part_of_a_value(tmp_path, written, meant):
+    file = tmp_path / 'kafka.conf'
+    file.write_text(f'; ini\n! properties\n  # shell\nname = {written}\n')
+    assert kafka_target('kafka://a/t', file)[0] == {'name': meant, 'bootstrap.servers': 'a'}
+
+
+@pytest.mark.parametrize('written', ['"secret', '"secret\'', '"secret" more'])
+def test_unbalanced_quotes_are_refused_without_showing_the_value(tmp_path, written):
+    file = tmp_path / 'kafka.conf'
+    file.write_text(f'sasl.password={written}\n')
+    with pytest.raises(ValueError, match='conf:1: .*quote') as error:
+        kafka_target('kafka://a/t', file)
+    assert 'secret' not in str(error.value)
