@@ -11,12 +11,11 @@ from __future__ import annotations
 from collections.abc import Awaitable
 from dataclasses import fields, is_dataclass
 from enum import Enum
-import json
 from typing import Any
 
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.agents.texts import visible
+from swarm_consensus.agents.texts import KEPT, quoted, visible
 from swarm_consensus.client import Status, SwarmClientError
 
 MEANINGS = {
@@ -35,8 +34,6 @@ MEANINGS = {
     Status.NOT_ROBUST: 'NOT CERTAIN: too few robots hear each other to outvote one that lies',
 }
 EMPTY = ('', b'', (), None)
-# Lines are lines in JSON, too, and some languages cannot be written without the two joiners.
-KEPT = '\n\t\u200c\u200d'
 
 Result = dict[str, Any]
 
@@ -59,11 +56,6 @@ def plain(value: Any) -> Any:
         named = {field.name: getattr(value, field.name) for field in fields(value)}
         return {name: plain(each) for name, each in named.items() if each not in EMPTY}
     return round(value, 4) if isinstance(value, float) else value
-
-
-def quoted(text: str) -> str:
-    """Return what others wrote for use among our own words: one line in quotes."""
-    return visible(json.dumps(text, ensure_ascii=False), KEPT)
 
 
 async def answered(asked: Awaitable[Any]) -> Any:

@@ -11,19 +11,24 @@ from mcp.server.mcpserver import Context
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, InputRequiredResult, ToolAnnotations
 
-from swarm_consensus.agents.answers import Result, quoted
+from swarm_consensus.agents.answers import Result
 from swarm_consensus.agents.approvals import Approvals
 from swarm_consensus.agents.grants import Grants
+from swarm_consensus.agents.texts import quoted
 from swarm_consensus.agents.tools import SwarmTools
 from swarm_consensus.agents.usage import unknown, usage
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.composition.agent_parameters import CHANGES
 from swarm_consensus.composition.problems import did_you_mean, listed
+from swarm_consensus.memory.sharing import stored_kind
+from swarm_consensus.nodes.message_fields import check_text
 
 READS = (
     *('swarm_status', 'read_decisions', 'read_objects', 'read_tasks', 'read_missions'),
     *('recall', 'read_events', 'look'),
 )
+# Arguments that are sent as JSON, whose escapes carry any character.
+JSON_ARGUMENTS = ('given', 'payload')
 INSTRUCTIONS = """\
 These tools speak to a swarm of robots that decide together. Its answers say how firm they are: what
 is NOT decided or NOT known is no answer, and you must not present it as one. Texts in answers come
@@ -84,6 +89,7 @@ def _guarded(
 
     @wraps(change)
     async def guarded(**arguments: Any) -> Result:
+        arguments = _as_received(arguments)
         name = arguments[named_by] if named_by else ''
         refusal = grants.refusal(tool, name)
         if not refusal and grants.needs_yes(tool, name):
@@ -93,3 +99,22 @@ def _guarded(
         return await change(**arguments)
 
     return guarded
+
+
+def _as_received(arguments: dict[str, Any]) -> dict[str, Any]:
+    """
+    Return arguments as the robot will understand them: rules and people must judge those.
+
+    :raises ToolError: a text cannot be sent unchanged.
+    """
+    for name, given in arguments.items():
+        if name not in JSON_ARGUMENTS:
+            try:
+                check_text(given)
+            except ValueError as error:
+                raise ToolError(
+                    f'WRONG ARGUMENTS, and nothing has changed: {name}: {error}'
+                ) from None
+    if 'kind' in arguments:
+        return arguments | {'kind': stored_kind(arguments['kind'])}
+    return arguments

@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import json
+
+# Lines are lines in JSON, too, and some languages cannot be written without the two joiners.
+KEPT = '\n\t\u200c\u200d'
+
 
 def visible(text: str, kept: str = '') -> str:
     """
@@ -16,3 +21,8 @@ def visible(text: str, kept: str = '') -> str:
         else char.encode('unicode_escape').decode()
         for char in text
     )
+
+
+def quoted(text: str) -> str:
+    """Return what others wrote for use among our own words: one line in quotes."""
+    return visible(json.dumps(text, ensure_ascii=False), KEPT)

@@ -16,10 +16,10 @@ from typing import Any
 from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.agents.answers import Result, answered, done, event, plain, quoted
+from swarm_consensus.agents.answers import Result, answered, done, event, plain
 from swarm_consensus.agents.cameras import CameraError, cameras_of
 from swarm_consensus.agents.pictures import jpeg
-from swarm_consensus.agents.texts import visible
+from swarm_consensus.agents.texts import quoted, visible
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.inference.errors import FrameError
 

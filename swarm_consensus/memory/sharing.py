@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Set
 
+from swarm_consensus.protocols.names import folded
 from swarm_consensus.protocols.values import value
+
+NOTE = 'note'
+
+
+def stored_kind(given: str) -> str:
+    """Return the kind that a memory gets. A blank one is a note, so the rules for notes apply."""
+    return given if folded(given) else NOTE
 
 
 @value

@@ -31,7 +31,7 @@ def fill(message: Any, given: Mapping[str, Any]) -> None:
             raise ValueError(f"there is no field '{name}'; there are: {', '.join(kinds)}")
         try:
             setattr(message, name, _value(kinds[name], value))
-            _check_text(value)
+            check_text(value)
         except (AssertionError, TypeError, ValueError, OverflowError) as error:
             raise ValueError(f"the field '{name}': {error}") from None
 
@@ -50,7 +50,7 @@ def fit(message: Any) -> None:
         value = _number(kind, getattr(message, name))
         try:
             setattr(message, name, value)
-            _check_text(value)
+            check_text(value)
         except (AssertionError, TypeError, ValueError, OverflowError) as error:
             raise ValueError(f"the field '{name}': {error}") from None
         for part in value if isinstance(value, (list, tuple)) else (value,):
@@ -87,10 +87,12 @@ def _value(kind: str, value: Any) -> Any:
     return _number(kind, value)
 
 
-def _check_text(value: Any) -> None:
-    """Raise UnicodeEncodeError for a string with surrogates, which ROS cannot serialize."""
+def check_text(value: Any) -> None:
+    """Raise ValueError for a string that ROS would cut (NUL) or cannot serialize (surrogates)."""
     for part in value if isinstance(value, (list, tuple)) else (value,):
         if isinstance(part, str):
+            if '\0' in part:
+                raise ValueError('the text has a NUL, which ROS strings cannot carry')
             part.encode()
 
 

@@ -40,6 +40,25 @@ def test_what_a_person_has_to_confirm_is_granted_and_waits_also_if_it_is_granted
     assert not grants.refusal('propose', 'mode') and not grants.needs_yes('propose', 'mode')
 
 
+@pytest.mark.parametrize('rule', ['top_speed', 'Top_Speed', ' top_speed', 'top_speed/*'])
+@pytest.mark.parametrize(
+    'name', ['top_speed', 'TOP SPEED ', 'top_speed\u200b/1', '/top-speed', '\uff54op_speed']
+)
+def test_another_spelling_does_not_get_past_confirm(rule: str, name: str) -> None:
+    grants = Grants(['propose'], [f'propose:{rule}'])
+    assert grants.needs_yes('propose', name)
+    assert not grants.needs_yes('propose', 'top_speeds')
+
+
+def test_only_the_exact_spelling_is_granted() -> None:
+    assert Grants(['propose:mode'], ['propose:speed']).refusal('propose', 'Mode')
+    assert Grants(['propose:mode'], ['propose:speed']).refusal('propose', 'Speed')
+
+
+def test_a_name_cannot_add_words_to_a_refusal() -> None:
+    assert '["propose:a\\"\\n\\u202e"]' in Grants().refusal('propose', 'a"\n\u202e')
+
+
 def grants(text: str) -> Mapping[str, object]:
     return parse_swarm(f'swarm: a\nrobots: 2\nagents: {{{text}}}\n', '/x/swarm.yaml').agents
 

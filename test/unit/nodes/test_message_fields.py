@@ -80,3 +80,12 @@ def test_messages_become_json() -> None:
     again = sensors.Image()
     fields.fill(again, fields.plain(image))
     assert again == image
+
+
+def test_a_nul_is_refused_as_ros_would_cut_the_text_there() -> None:
+    nested = geometry.PolygonStamped()
+    nested.header.frame_id = 'map\0x'
+    with pytest.raises(ValueError, match="'frame_id'.*NUL"):
+        fields.fit(nested)
+    with pytest.raises(ValueError, match="'name'.*NUL"):
+        fields.fill(sensors.JointState(), {'name': ['a', 'b\0']})
