@@ -113,7 +113,9 @@ _BUILD = (
 
 _RUNTIME = (
     'cryptography >= 41.0',
-    'cyclonedds >= 11.0.1',  # since then it bears the type descriptions of Fast DDS
+    # Only for the example dds_member, and only where it has a wheel. Older versions fail on the
+    # type descriptions of Fast DDS.
+    "cyclonedds >= 11.0.1; platform_machine == 'x86_64' and python_version < '3.14'",
     'ml_dtypes >= 0.2, != 0.7.0',  # of onnx; 0.7.0 adds 2 s to the start of an inference node
     'msgspec >= 0.18.6',
     'numpy >= 1.26',

@@ -59,8 +59,8 @@ REMEDIES: tuple[tuple[str, str], ...] = (
     ),
     (
         r'(?:satisfies the requirement|distribution found for) ros-',
-        'There are no ROS 2 wheels for this machine. They exist for Linux with glibc on common '
-        'processors and CPython 3.11 to 3.14: make PYTHON=/path/to/python3.12 chooses another '
+        'There are no ROS 2 wheels for this machine. They exist for Linux with glibc on x86-64 '
+        'and CPython 3.11 to 3.14: make PYTHON=/path/to/python3.12 chooses another '
         'Python.',
     ),
     (

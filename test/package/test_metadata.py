@@ -207,6 +207,19 @@ def test_the_pip_list_for_ros_asks_for_what_the_wheel_asks_for(requirements: Mod
     assert listed - {bound} <= set(requirements.runtime('kilted'))
 
 
+@pytest.mark.parametrize(
+    ('processor', 'python', 'has_wheel'),
+    [('x86_64', '3.13', True), ('x86_64', '3.14', False), ('aarch64', '3.12', False)],
+)
+def test_cyclonedds_is_required_only_where_it_has_a_wheel(
+    requirements: ModuleType, processor: str, python: str, has_wheel: bool
+) -> None:
+    (line,) = [each for each in requirements.runtime('kilted') if each.startswith('cyclonedds')]
+    marker = Requirement(line).marker
+    assert marker is not None
+    assert marker.evaluate({'platform_machine': processor, 'python_version': python}) == has_wheel
+
+
 def test_no_requirement_replaces_an_accelerated_onnxruntime(
     package: Package, requirements: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -240,8 +253,8 @@ def test_what_tests_and_figures_import_is_set_up_for_them(
     # is what pytest-xdist brings.
     local |= {'launch', 'launch_ros', 'launch_testing', 'launch_testing_ros', 'packaging'}
     local.add('rosidl_parser')  # comes with the generated messages
-    # export_hub_models.py runs in an environment that its test creates.
-    local |= {'huggingface_hub', 'skimage', 'timm', 'torch', 'transformers'}
+    # export_hub_models.py and export_gguf.py run in environments that their tests create.
+    local |= {'gguf', 'huggingface_hub', 'safetensors', 'skimage', 'timm', 'torch', 'transformers'}
     if 'pytest-xdist' in declared:
         local.add('xdist')
     missing = {
