@@ -9,6 +9,7 @@ import os
 import sys
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.cli._arguments import seconds
 from swarm_consensus.runtime.garbage import paused_garbage_collector
 
 if TYPE_CHECKING:
@@ -24,7 +25,7 @@ def add_robot_arguments(parser: argparse.ArgumentParser, timeout: float) -> None
     parser.add_argument('--robot', required=True, help='the robot to ask; any one will do')
     parser.add_argument('--namespace', help='its namespace, if that is not its name')
     parser.add_argument(
-        '--timeout', type=float, default=timeout, help='how long to wait, s (default %(default)s)'
+        '--timeout', type=seconds, default=timeout, help='how long to wait, s (default %(default)s)'
     )
 
 

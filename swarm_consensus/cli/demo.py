@@ -8,13 +8,15 @@ import signal
 import sys
 import time
 
+from swarm_consensus.cli._arguments import seconds
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument('--robots', type=int, default=5, help='3 to 20 (default: 5)')
     parser.add_argument('--signs', type=int, default=200, help='8 or more (default: 200)')
     parser.add_argument(
-        '--pace', type=float, default=0.1, help='pause between two signs, s (default: 0.1)'
+        '--pace', type=seconds, default=0.1, help='pause between two signs, s (default: 0.1)'
     )
     parser.add_argument(
         '--seed', type=int, default=1, help='seed of all random numbers (default: 1)'

@@ -7,6 +7,7 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import metres
 from swarm_consensus.cli._asking import add_robot_arguments, ask
 from swarm_consensus.cli._printing import escaped
 
@@ -24,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--moved',
-        type=float,
+        type=metres,
         default=0.1,
         help='with --follow: tell of an object again when it has moved so far, m (default 0.1)',
     )

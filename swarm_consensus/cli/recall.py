@@ -11,21 +11,13 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import metres, place_or_name
 from swarm_consensus.cli._asking import add_robot_arguments, ask
 from swarm_consensus.cli._printing import escaped
-from swarm_consensus.cli._times import since_1970
+from swarm_consensus.composition.quantities import read_time
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, MemoryList, RecalledMemory
-
-
-def place_or_name(text: str) -> str | tuple[float, float]:
-    """Return a place that was given as `3,4`, else the text."""
-    x, comma, y = text.partition(',')
-    try:
-        return (float(x), float(y)) if comma else text
-    except ValueError:
-        return text
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -41,12 +33,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default='',
         help='only near this place: x,y in m, or a name or words for something that has a place',
     )
-    parser.add_argument('--within', type=float, default=5.0, help='how near, m (default 5)')
+    parser.add_argument('--within', type=metres, default=5.0, help='how near, m (default 5)')
     parser.add_argument('--about', default='', help='only what is about this, such as object_17')
     parser.add_argument(
         '--kind', action='append', default=[], help='only this kind; may be given several times'
     )
-    parser.add_argument('--since', metavar='TIME', help='such as 10min (ago) or 2026-05-01T12:00')
+    parser.add_argument('--since', metavar='TIME', help='such as 10min (ago), 07:00 or 2026-05-01')
     parser.add_argument('--until', metavar='TIME', help='likewise')
     parser.add_argument(
         '--from',
@@ -99,14 +91,15 @@ def run(arguments: argparse.Namespace) -> int:
     now = time.time()
 
     async def question(client: AsyncioSwarmClient) -> int:
+        since = read_time(arguments.since, now) if arguments.since else 0.0
         answer = await client.memory.recall(
             arguments.text,
             kinds=arguments.kind,
             about=arguments.about,
             near=arguments.near,
             within=arguments.within,
-            since=since_1970(arguments.since, now) if arguments.since else 0.0,
-            until=since_1970(arguments.until, now) if arguments.until else 0.0,
+            since=since,
+            until=read_time(arguments.until, now, since) if arguments.until else 0.0,
             robots=arguments.robots,
             steps=arguments.step,
             latest=arguments.latest,

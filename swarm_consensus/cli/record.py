@@ -9,6 +9,8 @@ import signal
 import sys
 import threading
 
+from swarm_consensus.cli._arguments import seconds
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
@@ -21,7 +23,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='record nothing; repair a file that a power failure cut off',
     )
     parser.add_argument(
-        '--seconds', type=float, default=0.0, help='end after this time; 0: on Ctrl-C'
+        '--seconds', type=seconds, default=0.0, help='end after this time; 0: on Ctrl-C'
     )
 
 

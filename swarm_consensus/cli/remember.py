@@ -7,9 +7,9 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import place_or_name
 from swarm_consensus.cli._asking import add_robot_arguments, ask
 from swarm_consensus.cli._printing import escaped
-from swarm_consensus.cli.recall import place_or_name
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient

@@ -10,6 +10,8 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import seconds
+
 if TYPE_CHECKING:
     from swarm_consensus.composition.swarm import Swarm
 
@@ -57,7 +59,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--seed', type=int, help='seed of all random numbers (default: 1)')
     parser.add_argument(
         '--seconds',
-        type=float,
+        type=seconds,
         help='virtual time to run with a file (default: 30), or after which a search is given up '
         '(default: 240)',
     )
@@ -83,9 +85,9 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.composition.problems import SwarmFileError
     from swarm_consensus.transport.key_files import KeysError
 
-    seconds = arguments.seconds
-    if seconds is not None and not 0.0 < seconds <= 86_400.0:
-        print(f'--seconds is {seconds:g}, give up to 86400', file=sys.stderr)
+    limit_s = arguments.seconds
+    if limit_s is not None and not 0.0 < limit_s <= 86_400.0:
+        print(f'--seconds is {limit_s:g}, give up to 86400', file=sys.stderr)
         return 2
     try:
         if arguments.gazebo:

@@ -9,6 +9,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import seconds
 from swarm_consensus.cli._printing import escaped
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--robot', nargs='+', help='the robots to tell it (default: all that are found)'
     )
     parser.add_argument(
-        '--timeout', type=float, default=5.0, help='how long to wait, s (default %(default)s)'
+        '--timeout', type=seconds, default=5.0, help='how long to wait, s (default %(default)s)'
     )
     action = parser.add_mutually_exclusive_group()
     action.add_argument('--release', action='store_true', help='let the robots move again')

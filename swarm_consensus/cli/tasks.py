@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import metres, quantity, seconds
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._printing import escaped
 
@@ -21,9 +22,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     cancel = action('cancel', 'Cancel a task; robots that work on it stop first.')
     listing = action('list', 'Print tasks in order of their names.')
     add.add_argument('task', help='name of the task')
-    add.add_argument('x', type=float, nargs='?', help='m')
-    add.add_argument('y', type=float, nargs='?', help='m')
-    add.add_argument('z', type=float, nargs='?', default=0.0, help='m')
+    add.add_argument('x', type=metres, nargs='?', help='m')
+    add.add_argument('y', type=metres, nargs='?', help='m')
+    add.add_argument('z', type=metres, nargs='?', default=0.0, help='m')
     add.add_argument(
         '--at',
         metavar='OBJECT',
@@ -33,12 +34,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add.add_argument('--work', type=float, default=0.0, help='amount of work')
     add.add_argument('--worth', type=float, default=1.0, help='default 1')
-    add.add_argument('--payload', type=float, default=0.0, help='kg')
+    add.add_argument('--payload', type=quantity('kg'), default=0.0, help='kg')
     add.add_argument('--capability', action='append', default=[], help='may be given several times')
     add.add_argument('--robots', type=int, default=1, help='robots that it takes; default 1')
-    add.add_argument('--opens-in', type=float, default=0.0, help='do not begin earlier, s')
-    add.add_argument('--closes-in', type=float, default=0.0, help='do not begin later, s')
-    add.add_argument('--deadline-in', type=float, default=0.0, help='must have ended by then, s')
+    add.add_argument('--opens-in', type=seconds, default=0.0, help='do not begin earlier, s')
+    add.add_argument('--closes-in', type=seconds, default=0.0, help='do not begin later, s')
+    add.add_argument('--deadline-in', type=seconds, default=0.0, help='must end by then, s')
     add.add_argument('--group', default='', help='tasks of a group run by their order')
     add.add_argument('--order', type=int, default=0, help='within the group')
     add.add_argument('--data', default='', help='what else the robot has to know')

@@ -8,6 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import seconds
 from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import Snapshot
 
@@ -29,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--period',
-        type=float,
+        type=seconds,
         default=0.5,
         help='time between two pictures, s (default %(default)s)',
     )

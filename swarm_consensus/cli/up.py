@@ -14,6 +14,7 @@ import tempfile
 import threading
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import seconds
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
 from swarm_consensus.composition import middleware
@@ -68,14 +69,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--ready-timeout',
         metavar='SECONDS',
-        type=float,
+        type=seconds,
         default=READY_TIMEOUT_S,
         help='say who is not ready after this time (default: 30; 0: do not wait)',
     )
     parser.add_argument(
         '--stop-timeout',
         metavar='SECONDS',
-        type=float,
+        type=seconds,
         default=STOP_TIMEOUT_S,
         help='at the end, kill nodes that still run after this time; raise it for slow disks '
         f'(default: {STOP_TIMEOUT_S:g})',

@@ -1,45 +1,25 @@
 """
 From what stands in the file to the value that a parameter declares: types, units, ranges.
 
-A number may carry its unit (`50 ms` where seconds are declared); it is converted exactly. Values
+A number may carry its unit (`50 ms` where seconds are declared); see `quantities`. Values
 are then judged by `value_check`, in the same words as a node would.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 import re
 
 from swarm_consensus.composition.parameter import Parameter, Value
-from swarm_consensus.composition.problems import did_you_mean
+from swarm_consensus.composition.quantities import read_quantity
 from swarm_consensus.composition.value_check import check_value, describe_type, element_type
 from swarm_consensus.composition.yaml_tree import Fields, Items, Text, Tree
 
-_TIME = {'s': '1', 'ms': '0.001', 'us': '0.000001', 'min': '60', 'h': '3600'}
-_BYTES = {
-    'bytes': '1',
-    'B': '1',
-    'kB': '1000',
-    'MB': '1000000',
-    'KiB': '1024',
-    'MiB': '1048576',
-}
-# Units that a number may be written in, by the unit that is declared, and their factors. A unit
-# that is not listed can only be written as it is declared.
-UNITS: dict[str, dict[str, str]] = {
-    's': _TIME,
-    'ms': {'ms': '1', 's': '1000', 'us': '0.001'},
-    'bytes': _BYTES,
-    'Hz': {'Hz': '1', 'kHz': '1000'},
-    'm': {'m': '1', 'cm': '0.01', 'mm': '0.001', 'km': '1000'},
-}
-_NUMBER = re.compile(r'[+-]?(\d[\d_]*)?(\.\d*)?([eE][+-]?\d+)?')
-_WITH_UNIT = re.compile(rf'({_NUMBER.pattern})\s*([A-Za-z%][A-Za-z%/]*)')
-_DIGITS_MAX = 30
 # Both a whole number with marks for thousands and a fraction with zeros behind it.
-_GROUPED = re.compile(r'[+-]?\d{1,3}(\.\d{3})+')
+_GROUPED = re.compile(r'([+-]?\d{1,3}(?:\.\d{3})+)\s*([A-Za-z%/]*)')
 _MARKED = re.compile(r"[+-]?\d+([.,'\u2019 ]\d+)+\s*[A-Za-z%/]*")
+_WITH_UNIT = re.compile(r'[+-]?[\d.].*[A-Za-z%]')
 _WORDS = {'true': True, 'yes': True, 'on': True, 'false': False, 'no': False, 'off': False}
 
 
@@ -101,46 +81,19 @@ def _typed(parameter: Parameter, given: Text) -> object:
 
 def _number(parameter: Parameter, text: str) -> Decimal | None:
     """Return the number that a text is, in the unit of the parameter."""
-    if text.lower().lstrip('+-') in ('.inf', '.nan'):
-        return None
-    match = _WITH_UNIT.fullmatch(text)
-    if match is None:
-        _refuse_grouped(parameter, text)
-        return _decimal(text) if _NUMBER.fullmatch(text) else None
-    number, unit = _decimal(match[1]), match[match.lastindex or 0]
-    if number is None:
-        return None
-    factors = UNITS.get(parameter.unit, {parameter.unit: '1'} if parameter.unit else {})
-    if unit not in factors:
-        if not factors:
-            raise ValueError(f'{parameter.name} is "{text}", but has no unit; leave "{unit}" out')
-        hint = did_you_mean(unit, factors)
-        raise ValueError(
-            f'{parameter.name} is "{text}", but its unit must be one of '
-            f'{", ".join(factors)} ({parameter.unit} where none is written){hint}'
-        )
-    if factors[unit] == '1':
-        _refuse_grouped(parameter, match[1])
-    return number * Decimal(factors[unit])
-
-
-def _refuse_grouped(parameter: Parameter, text: str) -> None:
-    """Ask what is meant where 40.000 stands for a whole number."""
-    if isinstance(parameter.default, int) and _GROUPED.fullmatch(text):
-        whole = text.replace('.', '')
-        raise ValueError(
-            f'{parameter.name} is "{text}", which may be {text.partition(".")[0]} or {whole}; '
-            'write it without the point'
-        )
-
-
-def _decimal(text: str) -> Decimal | None:
     try:
-        number = Decimal(text.replace('_', ''))
-    except InvalidOperation:
-        return None
-    # 1e999999 is a short text and a very long integer; nothing here is ever so large.
-    return number if number.adjusted() <= _DIGITS_MAX else None
+        number = read_quantity(text, parameter.unit)
+    except ValueError as error:
+        raise ValueError(f'{parameter.name} is "{text}", {error}') from None
+    grouped = _GROUPED.fullmatch(text) if isinstance(parameter.default, int) else None
+    # 40.000 bytes is ambiguous as a whole number; 1.500 kB is a fraction of a larger unit.
+    if grouped and (not grouped[2] or (number and number == Decimal(grouped[1]))):
+        digits = grouped[1]
+        raise ValueError(
+            f'{parameter.name} is "{digits}", which may be {digits.partition(".")[0]} or '
+            f'{digits.replace(".", "")}; write it without the point'
+        )
+    return number
 
 
 def _kind(tree: Tree) -> str:

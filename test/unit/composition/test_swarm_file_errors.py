@@ -257,12 +257,12 @@ CASES = {
     'unit of something else': (
         with_section('consensus: {tick: 10 kg}\n'),
         'swarm.yaml:5: consensus.tick is "10 kg", but its unit must be one of '
-        's, ms, us, min, h (s where none is written)',
+        's, ms, us, min, h, d, w, y (s where none is written)',
     ),
     'unit that is nearly right': (
         with_section('consensus: {tick: 10 Ms}\n'),
         'swarm.yaml:5: consensus.tick is "10 Ms", but its unit must be one of '
-        's, ms, us, min, h (s where none is written); did you mean "ms"?',
+        's, ms, us, min, h, d, w, y (s where none is written); did you mean "ms"?',
     ),
     'unit where there is none': (
         with_section('consensus: {weight: 2 kg}\n'),

@@ -1,0 +1,59 @@
+"""The argument parser of all verbs, and the types of arguments that have a unit."""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Callable
+import re
+from typing import Any
+
+from swarm_consensus.composition.quantities import read_quantity
+
+
+class Parser(argparse.ArgumentParser):
+    """Takes `-3.5,4`, `-1e3` and `-2m` for values; its subparsers are of the same class."""
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        # This is the rule of Python 3.14. Earlier versions accept only plain negative numbers.
+        self._negative_number_matcher = re.compile(r'-\.?\d')
+        # Python 3.14 colours the help, and `escaped_output` would show the codes as text.
+        self.color = False
+
+
+def quantity(unit: str) -> Callable[[str], float]:
+    """Return the type of an argument that is a number in `unit`, or has a unit of its own."""
+
+    def read(text: str) -> float:
+        try:
+            # This includes `inf`. Each verb checks its own range.
+            return float(text)
+        except ValueError:
+            return _with_unit(text, unit)
+
+    return read
+
+
+def _with_unit(text: str, unit: str) -> float:
+    try:
+        amount = read_quantity(text, unit)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(f'the value is "{text}", {error}') from None
+    if amount is None:
+        raise argparse.ArgumentTypeError(
+            f'"{text}" is not a number; write it like 1.5 or 1.5{unit}'
+        )
+    return float(amount)
+
+
+seconds = quantity('s')
+metres = quantity('m')
+
+
+def place_or_name(text: str) -> str | tuple[float, float]:
+    """Return a place that was given as `3,4` or `(3 m, 40 cm)`, else the text."""
+    x, comma, y = text.strip().removeprefix('(').removesuffix(')').partition(',')
+    try:
+        return (metres(x), metres(y)) if comma else text
+    except argparse.ArgumentTypeError:
+        return text
