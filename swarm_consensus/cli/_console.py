@@ -4,14 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 import os
+import re
 import sys
 import threading
 from typing import TextIO
+
+from swarm_consensus.cli._printing import unescaped, without_controls
 
 # Told apart on dark and bright grounds; red is left to errors.
 _COLORS = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
 _RED = 31
 _BOLD = 1
+# Loggers put a colour before a line and a reset after it. Codes in between come from data.
+_LOG_STYLES = re.compile(r'^(?:\x1b\[[\d;]*m)+|\x1b\[0?m$')
+_LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 
 
 def wants_color(stream: TextIO) -> bool:
@@ -27,7 +33,7 @@ class Console:
     """
 
     def __init__(self, labels: Iterable[str], stream: TextIO | None = None) -> None:
-        self._stream = sys.stdout if stream is None else stream
+        self._stream = unescaped(sys.stdout if stream is None else stream)
         self.color = wants_color(self._stream)
         names = list(labels)
         self._width = max((len(name) for name in [*names, 'swarm']), default=0)
@@ -40,10 +46,14 @@ class Console:
     def line(self, label: str, text: str) -> None:
         """Print a line of a node."""
         color = self._colors.get(label.partition('/')[0], _BOLD)
-        self._print(f'{self._painted(label.ljust(self._width), color)} | {text}')
+        shown = without_controls(_LOG_STYLES.sub('', text))
+        if log_color := _LOG_COLOR.match(text):
+            shown = self._painted(shown, int(log_color[1]))
+        self._print(f'{self._painted(label.ljust(self._width), color)} | {shown}')
 
     def say(self, text: str, *, error: bool = False) -> None:
         """Print a line of our own."""
+        text = without_controls(text)
         name = self._painted('swarm'.ljust(self._width), _RED if error else _BOLD)
         self._print(f'{name} | {self._painted(text, _RED) if error else text}')
 

@@ -3,12 +3,18 @@
 from __future__ import annotations
 
 import codecs
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stderr, redirect_stdout
 import io
 import json
 import re
 import sys
+from typing import Any, TextIO, cast
 
 from swarm_consensus.agents.texts import visible
+
+# Control characters except bell, tab and newline, and overrides of the writing direction.
+_CONTROLS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
 
 
 def escape_unencodable() -> None:
@@ -24,6 +30,48 @@ def escape_unencodable() -> None:
 def escaped(text: str) -> str:
     """Return a text in one line, with escapes for what would move the cursor or set colours."""
     return visible(text)
+
+
+def without_controls(text: str) -> str:
+    """Return a text with escapes for what a terminal would obey; lines and spaces stay."""
+    return _CONTROLS.sub(lambda found: visible(found[0]), text)
+
+
+class _EscapingStream:
+    """A text stream that applies `without_controls` to everything written to it."""
+
+    def __init__(self, stream: TextIO) -> None:
+        # rich looks for this name and writes its own colours and cursor movements past us.
+        self.rich_proxied_file = unescaped(stream)
+
+    def write(self, text: str) -> int:
+        self.rich_proxied_file.write(without_controls(text))
+        return len(text)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.rich_proxied_file, name)
+
+
+def unescaped(stream: TextIO) -> TextIO:
+    """Return the stream behind `escaped_output`, for code that writes colours itself."""
+    return stream.rich_proxied_file if isinstance(stream, _EscapingStream) else stream
+
+
+@contextmanager
+def escaped_output() -> Iterator[None]:
+    """Keep escape codes out of everything that is printed to stdout and stderr."""
+    stdout, stderr = (cast(TextIO, _EscapingStream(each)) for each in (sys.stdout, sys.stderr))
+    with redirect_stdout(stdout), redirect_stderr(stderr):
+        yield
+
+
+def print_bytes(value: bytes) -> None:
+    """Write a stored value: unchanged into a pipe or file, as escaped text to a terminal."""
+    if sys.stdout.isatty():
+        print(without_controls(value.decode(errors='backslashreplace')))
+    else:
+        sys.stdout.buffer.write(value)
+        sys.stdout.buffer.flush()
 
 
 def print_json(text: str) -> None:

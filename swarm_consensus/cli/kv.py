@@ -9,7 +9,7 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.cli._asking import ask, robot_actions
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.cli._printing import escaped, print_bytes
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, Item, KeyChange, KeyEvent
@@ -109,10 +109,7 @@ async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int
     if value is None:
         print(f"there is no key '{arguments.key}'", file=sys.stderr)
         return 1
-    sys.stdout.buffer.write(value)
-    sys.stdout.buffer.flush()
-    if sys.stdout.isatty():
-        print()
+    print_bytes(value)
     return 0
 
 

@@ -135,7 +135,7 @@ def run(arguments: argparse.Namespace) -> int:
             print(text if str(path) in text else f'{path}: {text}', file=sys.stderr)
             worst = 2
             continue
-        print('\n'.join(describe(found, arguments.quiet)))
+        print('\n'.join(map(escaped, describe(found, arguments.quiet))))
         differs = found.other_release or found.divergence is not None
         worst = max(worst, 2 if found.damage else int(differs))
     return worst

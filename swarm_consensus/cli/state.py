@@ -9,7 +9,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._asking import ask, robot_actions
-from swarm_consensus.cli._printing import escaped
+from swarm_consensus.cli._printing import escaped, print_bytes
 from swarm_consensus.cli.kv import shown, value_of
 
 if TYPE_CHECKING:
@@ -89,8 +89,7 @@ async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int
         print(f"there is nothing under '{arguments.key}'", file=sys.stderr)
         return 1
     if arguments.raw:
-        sys.stdout.buffer.write(answer.value or b'')
-        sys.stdout.buffer.flush()
+        print_bytes(answer.value or b'')
         return 0
     for item in answer.items:
         print(escaped(row(item)))
