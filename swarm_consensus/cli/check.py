@@ -14,6 +14,7 @@ from swarm_consensus.composition.domains import domain_for
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import parameter_yaml
 from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.composition.rule_warnings import custom_kinds, rule_warnings
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
@@ -63,6 +64,7 @@ def run(arguments: argparse.Namespace) -> int:
         print(line)
     warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
     warnings += filter(None, [middleware.unasked(swarm.network)])
+    warnings += rule_warnings(swarm)
     for warning in warnings:
         print(warning, file=sys.stderr)
     if arguments.nodes:
@@ -112,6 +114,8 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
         if isinstance(labels, list) and labels:
             among = f'among {abridged([str(label) for label in labels])}'
         lines.append(f'  decides {subject} {among}')
+    if kinds := ', '.join(custom_kinds(swarm)):
+        lines.append(f'  has rules that apply only if your programs use these kinds: {kinds}')
     return lines
 
 

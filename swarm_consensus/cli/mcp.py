@@ -11,6 +11,7 @@ from typing import Any
 from swarm_consensus.cli._asking import add_robot_arguments
 from swarm_consensus.composition.agent_parameters import AGENT_PARAMETERS
 from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.composition.rule_warnings import rule_warnings
 from swarm_consensus.composition.swarm_file import load_swarm
 
 MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
@@ -32,10 +33,13 @@ def run(arguments: argparse.Namespace) -> int:
     settings: dict[str, Any] = {each.name: each.default for each in AGENT_PARAMETERS}
     if arguments.file is not None:
         try:
-            settings |= load_swarm(arguments.file).agents
+            described = load_swarm(arguments.file)
         except SwarmFileError as error:
             print(error, file=sys.stderr)
             return 1
+        settings |= described.agents
+        for warning in rule_warnings(described):
+            print(warning, file=sys.stderr)
     try:
         from swarm_consensus.agents.server import make_server
     except ModuleNotFoundError as error:
