@@ -3,12 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from swarm_consensus.client.errors import RecordsGoneError, RobotNotFoundError
 from swarm_consensus.client.event_log import AsyncioEventLog
 from swarm_consensus.client.event_log_values import LogPage, LogRecord
-from swarm_consensus.client.kafka_topic import Exported, KafkaExportError, KafkaTopic
+from swarm_consensus.client.kafka_topic import (
+    Exported,
+    KafkaExportError,
+    KafkaTopic,
+    RecordRefusedError,
+)
 from swarm_consensus.client.log_consumers import PAUSE_S, WAIT_S, is_away
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.decision.types import Status
@@ -25,6 +30,7 @@ class KafkaExport:
     :param follow: go on with new records for ever, and wait for a robot that is away.
     :param timeout_s: for each answer of the robot.
     :param warn: told what people should know.
+    :param skip_refused: warn of a record that Kafka refuses permanently, and go on without it.
     """
 
     def __init__(
@@ -36,6 +42,7 @@ class KafkaExport:
         follow: bool,
         timeout_s: float,
         warn: Callable[[str], object],
+        skip_refused: bool = False,
     ) -> None:
         self._log = log
         self._stream = stream
@@ -43,6 +50,7 @@ class KafkaExport:
         self._follow = follow
         self._timeout_s = timeout_s
         self._warn = warn
+        self._skip_refused = skip_refused
 
     async def run(
         self, offset: int | None, since: float | None, encode: Callable[[LogRecord], bytes] | None
@@ -77,11 +85,36 @@ class KafkaExport:
                 if gone.reason is not Reason.COMPACTED:
                     self._warn(str(RecordsGoneError(self._stream, gone)))
             if page.records:
-                await asyncio.to_thread(topic.write, page.records, encode)
-                count, last = count + len(page.records), topic.last
+                written = await self._write(page.records, encode)
+                if written:
+                    count, last = count + written, topic.last
             offset, end = page.next, page.end if end is None else end
             if not self._follow and offset >= end:
                 return count
+
+    async def _write(
+        self, records: Sequence[LogRecord], encode: Callable[[LogRecord], bytes] | None
+    ) -> int:
+        """Write records, and return how many Kafka has accepted."""
+        try:
+            await asyncio.to_thread(self._topic.write, records, encode)
+            return len(records)
+        except RecordRefusedError as error:
+            reason = str(error)
+        if len(records) > 1:
+            # A broker refuses a whole batch, so bisect it to find the record.
+            half = len(records) // 2
+            written = await self._write(records[:half], encode)
+            return written + await self._write(records[half:], encode)
+        (record,) = records
+        size = len(record.data if encode is None else encode(record))
+        text = f'Kafka refuses record {record.offset} of {self._stream} ({size:,} bytes): {reason}'
+        if not self._skip_refused:
+            raise RecordRefusedError(
+                f'{text}. Change the limits of the topic, or add --skip-refused to go on without it'
+            )
+        self._warn(f'{text}. It is skipped')
+        return 0
 
     async def _was_replaced(self, last: Exported) -> bool:
         """Return whether offsets have begun anew, which can happen between any two answers."""

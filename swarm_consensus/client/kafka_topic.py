@@ -19,6 +19,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 from swarm_consensus.client.errors import SwarmClientError
 from swarm_consensus.client.event_log_values import LogRecord
+from swarm_consensus.protocols.json_text import valid_json
 from swarm_consensus.protocols.values import value
 
 # Messages that are looked through at first; each further look takes twice as many.
@@ -26,10 +27,24 @@ WINDOW = 100
 # Transactions of others that have died hold readers up until Kafka ends them, after a minute.
 OPEN_TRANSACTION_S = 90.0
 POLL_S = 0.2
+# The client's default of 1 MB would refuse messages that the broker accepts. This is just below
+# the size of a request at which a broker closes the connection.
+MESSAGE_BYTES_MAX = 100_000_000
+# Errors that are caused by the messages, so that a retry fails again.
+_PERMANENT = (
+    KafkaError.MSG_SIZE_TOO_LARGE,
+    KafkaError.RECORD_LIST_TOO_LARGE,
+    KafkaError.INVALID_RECORD,
+    KafkaError.INVALID_TIMESTAMP,
+)
 
 
 class KafkaExportError(SwarmClientError):
     """Kafka cannot be reached, or refuses. Starting the export again loses and doubles nothing."""
+
+
+class RecordRefusedError(KafkaExportError):
+    """Kafka refuses a record permanently, or several records as one batch."""
 
 
 @value
@@ -64,7 +79,7 @@ class KafkaTopic:
         # After Ctrl-C a write may still be under way in its thread.
         self._in_use = threading.Lock()
         with self._doing('the export cannot begin'):
-            self._producer = Producer(self._settings | {'transactional.id': self._id})
+            self._producer = self._new_producer()
             found = self._producer.list_topics(topic, timeout=timeout_s).topics[topic]
             if found.error is not None:
                 raise KafkaException(found.error)
@@ -78,17 +93,42 @@ class KafkaTopic:
         Write records, at least one, in a transaction.
 
         :param encode: makes JSON of a record; None: its data go as they are.
+        :raises RecordRefusedError: none was written, and the topic can be written again.
         """
-        producer = self._producer
-        with self._doing(f'records {records[0].offset} to {records[-1].offset} are not confirmed'):
-            producer.begin_transaction()
+        first, last = records[0].offset, records[-1].offset
+        with self._doing(f'records {first} to {last} are not confirmed'):
+            self._producer.begin_transaction()
+            refusal = self._commit(records, encode)
+            if refusal is not None:
+                # The refused batch has left a gap in the producer's sequence numbers, which fails
+                # its next transaction. A new producer aborts this one and starts a new epoch.
+                failed, self._producer = self._producer, self._new_producer()
+                failed.purge()
+                failed.close()
+                self._producer.init_transactions(self._timeout_s)
+                raise RecordRefusedError(refusal.str())
+        self.last = Exported(last, records[-1].time_ns)
+
+    def _new_producer(self) -> Producer:
+        defaults = {'message.max.bytes': MESSAGE_BYTES_MAX}
+        return Producer(defaults | self._settings | {'transactional.id': self._id})
+
+    def _commit(
+        self, records: Sequence[LogRecord], encode: Callable[[LogRecord], bytes] | None
+    ) -> KafkaError | None:
+        """Send records and commit them; returns the error if Kafka refuses one permanently."""
+        errors: list[KafkaError | None] = []
+        try:
             for record in records:
-                producer.produce(
+                self._producer.produce(
                     self._topic,
-                    record.data if encode is None else encode(record),
+                    _value(record, encode),
                     # With the source, or compaction could take the last record of another robot.
                     f'{self._source}/{record.key}' if record.key else self._source,
                     partition=self._partition,
+                    on_delivery=lambda error, _: errors.append(error),
+                    # In ms. The client replaces 0 with the current time.
+                    timestamp=max(1, record.time_ns // 1_000_000),
                     headers={
                         'source': self._source,
                         'offset': str(record.offset),
@@ -97,8 +137,16 @@ class KafkaTopic:
                         'type': record.type,
                     },
                 )
-            producer.commit_transaction(self._timeout_s)
-        self.last = Exported(records[-1].offset, records[-1].time_ns)
+            self._producer.commit_transaction(self._timeout_s)
+        except KafkaException as failure:
+            if failure.args[0].code() == KafkaError._STATE:
+                # An earlier message has failed the transaction; its delivery report has the cause.
+                self._producer.flush(self._timeout_s)
+            for error in (*errors, failure.args[0]):
+                if error is not None and error.code() in _PERMANENT:
+                    return error
+            raise
+        return None
 
     def close(self) -> None:
         """Drop what has not left; Kafka, or the next export, aborts a transaction that is open."""
@@ -166,3 +214,12 @@ class KafkaTopic:
             elif message.error().code() != KafkaError._PARTITION_EOF:
                 raise KafkaException(message.error())
         return last
+
+
+def _value(record: LogRecord, encode: Callable[[LogRecord], bytes] | None) -> bytes | None:
+    """Return the value of the message for a record; None is a tombstone."""
+    if record.key and not record.data:
+        return None
+    if encode is not None:
+        return encode(record)
+    return valid_json(record.data) if record.encoding == 'json' else record.data
