@@ -115,6 +115,19 @@ if(SWARM_CONSENSUS_MODULES)
     PATTERN __pycache__ EXCLUDE
     PATTERN "*.pyc" EXCLUDE
   )
+  # For `swarm --version`. At install time, because a new commit does not rerun the configuration.
+  install(CODE "
+    execute_process(
+      COMMAND \"${Python3_EXECUTABLE}\" -I
+        \"${CMAKE_CURRENT_SOURCE_DIR}/${PROJECT_NAME}/composition/commit.py\"
+      OUTPUT_VARIABLE commit
+      COMMAND_ERROR_IS_FATAL ANY
+    )
+    file(WRITE
+      \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${PYTHON_INSTALL_DIR}/${PROJECT_NAME}/commit.txt\"
+      \"\${commit}\"
+    )
+  ")
 endif()
 
 # ros2 run finds executables in lib/<package>. Each is the same few lines around another main().

@@ -180,6 +180,10 @@ class BuildPython(build_py):
             )
         else:
             shutil.copytree(ROOT / PACKAGE, target / PACKAGE, ignore=leave_out, dirs_exist_ok=True)
+            # For `swarm --version`. Not in the staging folder, which is reused across commits.
+            script = ROOT / PACKAGE / 'composition' / 'commit.py'
+            commit = subprocess.check_output([sys.executable, '-I', script])
+            (target / PACKAGE / 'commit.txt').write_bytes(commit)
 
 
 class InstallData(install_data):

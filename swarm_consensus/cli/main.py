@@ -43,6 +43,16 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(
         prog='swarm', description='Run and use a swarm of robots that decide together.'
     )
+    parser.add_argument(
+        '--version', action='store_true', help='show the versions of this package and of ROS'
+    )
+    if given[:1] == ['--version']:
+        # Imported late, like the verbs, so that other commands start quickly.
+        from swarm_consensus.cli._version import version_lines
+
+        for line in version_lines():
+            print(line, flush=True)
+        return 0
     choices = parser.add_subparsers(title='verbs', dest='verb', metavar='<verb>', required=True)
     if not given or given[0] not in _files():
         for verb, text in verbs().items():

@@ -137,6 +137,15 @@ def test_generated_interfaces_and_our_modules_come_from_the_workspace(
         assert workspace / 'install' in Path(line).parents
 
 
+def test_the_version_and_the_commit_are_installed(
+    workspace: Path, environment: dict[str, str]
+) -> None:
+    home = workspace / 'install' / 'swarm_consensus'
+    printed = sourced(workspace, f'{home}/lib/swarm_consensus/swarm --version', environment)
+    (recorded,) = home.glob('**/swarm_consensus/commit.txt')
+    assert f'commit: {recorded.read_text().strip()}' in printed.splitlines()
+
+
 def test_nodes_in_cpp_and_ros2_bag_find_what_they_need(workspace: Path) -> None:
     """A wheel leaves it out (setup.py)."""
     home = workspace / 'install' / 'swarm_consensus'

@@ -144,6 +144,15 @@ def test_every_module_and_page_of_the_source_is_installed(prefix: Path, source: 
     assert not missing
 
 
+def test_the_version_and_the_commit_are_installed(
+    prefix: Path, source: Path, environment: dict[str, str]
+) -> None:
+    lines = checked(prefix / 'bin' / 'swarm', '--version', env=environment, cwd='/').splitlines()
+    assert f'<version>{lines[0].split()[1]}</version>' in (source / 'package.xml').read_text()
+    (recorded,) = prefix.glob('lib/python3*/site-packages/swarm_consensus/commit.txt')
+    assert lines[1] == f'commit: {recorded.read_text().strip()}'
+
+
 def test_nothing_of_use_only_for_building_is_installed(prefix: Path) -> None:
     (record,) = prefix.glob('lib/python3*/site-packages/swarm_consensus-*.dist-info/RECORD')
     names = [line.split(',')[0] for line in record.read_text().splitlines()]

@@ -114,9 +114,7 @@ def test_wheel_and_ros_package_have_one_version(package: Package) -> None:
 
 
 @pytest.mark.filterwarnings('ignore::DeprecationWarning:catkin_pkg')
-def test_the_change_log_is_readable_and_names_no_version_beyond_the_package(
-    package: Package,
-) -> None:
+def test_forthcoming_changes_have_a_version_above_every_release(package: Package) -> None:
     log = get_changelog_from_path(str(ROOT / 'CHANGELOG.rst'), package.name)
     assert log is not None
 
@@ -125,7 +123,11 @@ def test_the_change_log_is_readable_and_names_no_version_beyond_the_package(
 
     released = [name for name, _, _ in log.foreach_version()]
     newest = max(released, key=key, default=package.version)
-    assert newest == package.version
+    if '\nForthcoming\n' in (ROOT / 'CHANGELOG.rst').read_text():
+        # Else pip skips the update.
+        assert key(package.version) > key(newest)
+    else:
+        assert package.version == newest
 
 
 @cache
