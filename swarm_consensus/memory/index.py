@@ -16,6 +16,7 @@ import numpy as np
 
 from swarm_consensus.memory.columns import Array, Columns
 from swarm_consensus.memory.sharing import KindRules
+from swarm_consensus.protocols.names import folded
 from swarm_consensus.protocols.recall import Found, Grouping, Memory, Query
 from swarm_consensus.protocols.recall.messages import OBJECT_KIND, SCORE, SCORE_TIE
 
@@ -46,6 +47,7 @@ class Index:
             time_ns=np.empty(0, np.int64),
             place=np.empty((0, 2)),
             kind=np.empty(0, np.int32),
+            folded_kind=np.empty(0, np.int32),
             about=np.empty(0, np.int32),
             event=np.empty(0, np.uint64),
             thing=np.empty(0, np.uint64),
@@ -73,6 +75,7 @@ class Index:
             time_ns=[each.time_ns for each in memories],
             place=[each.place or (math.nan, math.nan) for each in memories],
             kind=[self._name(each.kind) for each in memories],
+            folded_kind=[self._name(folded(each.kind)) for each in memories],
             about=[self._name(each.about) for each in memories],
             event=[event_hash(each.event) for each in memories],
             thing=[event_hash(each.about and f'{each.kind}\0{each.about}') for each in memories],
@@ -107,7 +110,7 @@ class Index:
         for kind, each in rules.items():
             if each.keep_ns:
                 too_old = self._rows['time_ns'] < now_ns - each.keep_ns
-                gone |= (self._rows['kind'] == self._name(kind)) & too_old
+                gone |= (self._rows['folded_kind'] == self._name(folded(kind))) & too_old
         return list(map(int, self._rows['number'][gone]))
 
     # -- to search --------------------------------------------------------------------------------
@@ -116,7 +119,7 @@ class Index:
         """Return which memories all of some other robots may know."""
         known = np.ones(len(self), bool)
         for kind, each in rules.items() if robots else ():
-            of_kind = self._rows['kind'] == self._name(kind)
+            of_kind = self._rows['folded_kind'] == self._name(folded(kind))
             hidden = np.full(len(self), not each.allows(robots))
             if each.shared_after_ns:
                 hidden |= self._rows['time_ns'] > now_ns - each.shared_after_ns
