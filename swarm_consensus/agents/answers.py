@@ -11,12 +11,14 @@ from __future__ import annotations
 from collections.abc import Awaitable
 from dataclasses import fields, is_dataclass
 from enum import Enum
+from functools import partial
+import math
 from typing import Any
 
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.agents.texts import KEPT, quoted, visible
-from swarm_consensus.client import Status, SwarmClientError
+from swarm_consensus.client import LogRecord, Status, SwarmClientError
 
 MEANINGS = {
     Status.DECIDED: 'decided',
@@ -34,12 +36,21 @@ MEANINGS = {
     Status.NOT_ROBUST: 'NOT CERTAIN: too few robots hear each other to outvote one that lies',
 }
 EMPTY = ('', b'', (), None)
+# The MCP SDK cannot serialize deeply nested data.
+DEPTH_MAX = 50
 
 Result = dict[str, Any]
 
 
-def plain(value: Any) -> Any:
-    """Return a value of the client as plain data, without what is empty."""
+def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
+    """
+    Return a value of the client, or a ROS message, as plain data.
+
+    Empty fields of the client's values are omitted.
+
+    :param digits: to which floats are rounded; None: they are not.
+    :param depth: of this value within the whole.
+    """
     if isinstance(value, str):
         return visible(value, KEPT)
     if isinstance(value, Status):
@@ -47,15 +58,43 @@ def plain(value: Any) -> Any:
     if isinstance(value, Enum):
         return value.name.lower()
     if isinstance(value, bytes):
-        return plain(value.decode(errors='replace'))
+        return plain(value.decode(errors='backslashreplace'))
+    if isinstance(value, float):
+        if not math.isfinite(value):
+            # JSON has no such numbers, and null would hide which one it is.
+            return str(value)
+        return value if digits is None else round(value, digits)
+    if isinstance(value, int | None):
+        return value
+    if depth > DEPTH_MAX:
+        return '[... deeper levels left out]'
+    inner = partial(plain, digits=digits, depth=depth + 1)
     if isinstance(value, dict):
-        return {plain(str(key)): plain(each) for key, each in value.items()}
+        return {plain(str(key)): inner(each) for key, each in value.items()}
     if isinstance(value, list | tuple | set | frozenset):
-        return [plain(each) for each in value]
+        return [inner(each) for each in value]
+    if hasattr(value, 'tolist'):
+        return inner(value.tolist())
+    if hasattr(value, 'get_fields_and_field_types'):
+        return {name: inner(getattr(value, name)) for name in value.get_fields_and_field_types()}
     if is_dataclass(value) and not isinstance(value, type):
         named = {field.name: getattr(value, field.name) for field in fields(value)}
-        return {name: plain(each) for name, each in named.items() if each not in EMPTY}
-    return round(value, 4) if isinstance(value, float) else value
+        return {name: inner(each) for name, each in named.items() if each not in EMPTY}
+    return value
+
+
+async def received(asked: Awaitable[Any]) -> Any:
+    """
+    Return a response, whatever its status.
+
+    :raises ToolError: the robot is not there, or the request was invalid; in words for the model.
+    """
+    try:
+        return await asked
+    except ValueError as error:
+        raise ToolError(f'WRONG ARGUMENTS, and nothing has changed: {quoted(str(error))}') from None
+    except SwarmClientError as error:
+        raise ToolError(f'NO ANSWER: {quoted(str(error))}') from None
 
 
 async def answered(asked: Awaitable[Any]) -> Any:
@@ -64,12 +103,7 @@ async def answered(asked: Awaitable[Any]) -> Any:
 
     :raises ToolError: there is none, or the question was wrong; in words for the model.
     """
-    try:
-        answer = await asked
-    except ValueError as error:
-        raise ToolError(f'WRONG ARGUMENTS, and nothing has changed: {quoted(str(error))}') from None
-    except SwarmClientError as error:
-        raise ToolError(f'NO ANSWER: {quoted(str(error))}') from None
+    answer = await received(asked)
     status = getattr(answer, 'status', None)
     if isinstance(status, Status) and not status.answered:
         reason = f'; the reason is {quoted(answer.reason)}' if answer.reason else ''
@@ -83,16 +117,13 @@ async def done(asked: Awaitable[Any]) -> Result:
     return result
 
 
-def event(record: Any) -> Any:
+def event(record: LogRecord) -> Result:
     """Return a record of the event log."""
+    result: Result = {'time': record.time_ns * 1e-9}
+    if record.key:
+        result['key'] = plain(record.key)
     try:
         value = record.value
-    except ValueError:
-        value = record.data
-    if hasattr(value, 'get_fields_and_field_types'):
-        return {
-            name: plain(getattr(value, name))
-            for name in value.get_fields_and_field_types()
-            if isinstance(getattr(value, name), str | int | float | list)
-        }
-    return plain(value)
+    except (ValueError, RecursionError) as error:
+        value, result['not_decoded'] = record.data, plain(str(error))
+    return result | {'event': plain(value, digits=None)}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+from swarm_consensus.protocols.json_text import json_text
 
 # Lines are lines in JSON, too, and some languages cannot be written without the two joiners.
 KEPT = '\n\t\u200c\u200d'
@@ -25,4 +25,4 @@ def visible(text: str, kept: str = '') -> str:
 
 def quoted(text: str) -> str:
     """Return what others wrote for use among our own words: one line in quotes."""
-    return visible(json.dumps(text, ensure_ascii=False), KEPT)
+    return json_text(text)

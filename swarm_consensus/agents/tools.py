@@ -9,19 +9,23 @@ goes into answers by `plain` and `quoted` alone (`answers.py`).
 from __future__ import annotations
 
 import asyncio
-import json
+from collections.abc import Mapping
+from contextlib import suppress
 import time
 from typing import Any
 
 from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.agents.answers import Result, answered, done, event, plain
+from swarm_consensus.agents.answers import Result, answered, done, event, plain, received
 from swarm_consensus.agents.cameras import CameraError, cameras_of
+from swarm_consensus.agents.pages import bounded, cursor_at, noted, page, position_of
 from swarm_consensus.agents.pictures import jpeg
 from swarm_consensus.agents.texts import quoted, visible
-from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
+from swarm_consensus.client.mission_pages import MissionPages
 from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.protocols.json_text import json_text
 
 # Decisions in force are gathered for so long.
 GATHER_S = 1.0
@@ -57,44 +61,75 @@ class SwarmTools:
             'proved_to_lie': plain(status.accused),
         }
 
-    async def read_decisions(self, subject: str = '') -> Result:
+    async def read_decisions(self, subject: str = '', cursor: str = '') -> Result:
         """
         Read what the swarm has decided, with who stood behind it.
 
         Args:
             subject: what it is about, such as `sign`; empty: all decisions in force.
+            cursor: from the last answer, to read on.
         """
+        after = position_of('decisions', cursor, '')
         if subject:
             reading = await answered(self._swarm.read(subject))
-            return {'decisions': plain(reading.decisions)}
-        found: dict[str, Any] = {}
-        try:
+            return _by_name('decisions', {x.subject: x for x in reading.decisions}, after)
+        found, left_out = await self._committed()
+        # Decisions of the other levels are not in the log; the robot publishes the recent ones.
+        with suppress(TimeoutError):
             async with asyncio.timeout(GATHER_S):
                 async for decision in self._swarm.decisions():
-                    found[decision.subject] = plain(decision)
-        except TimeoutError:
-            pass  # these are all
-        return {'decisions': list(found.values())}
+                    found[decision.subject] = decision
+        return noted(_by_name('decisions', found, after), *left_out)
 
-    async def read_objects(self) -> Result:
-        """Read the map of objects: what each is, where, and which robots have seen it."""
+    async def _committed(self) -> tuple[dict[str, Decision], list[str]]:
+        """Return the newest decision of each subject in the log, and notes on what is missing."""
+        found: dict[str, Decision] = {}
+        index = 1
+        while True:
+            reading = await received(self._swarm.read_log(index, linearizable=False))
+            if not reading.status.answered:
+                return found, [f'the log cannot be read: {quoted(reading.reason)}']
+            if not reading.decisions:
+                return found, []
+            found |= {each.subject: each for each in reading.decisions}
+            index = reading.decisions[-1].index + 1
+
+    async def read_objects(self, cursor: str = '') -> Result:
+        """
+        Read the map of objects: what each is, where, and which robots have seen it.
+
+        Args:
+            cursor: from the last answer, to read on.
+        """
+        after = position_of('objects', cursor, '')
         found = await answered(self._swarm.objects())
-        return {'frame': found.frame, 'objects': plain(found.objects)}
+        objects = {each.id: each for each in found.objects}
+        return {'frame': plain(found.frame)} | _by_name('objects', objects, after)
 
-    async def read_tasks(self, ended: bool = False) -> Result:
+    async def read_tasks(self, ended: bool = False, cursor: str = '') -> Result:
         """
         Read the tasks of the robots: which are open, who does them, and why some have failed.
 
         Args:
             ended: also those that have ended.
+            cursor: from the last answer, to read on.
         """
-        found = await answered(self._swarm.tasks.list(ended=ended))
-        return {'tasks': plain(found.tasks), 'more': found.more}
+        after = position_of('tasks', cursor, '')
+        found = await answered(self._swarm.tasks.list(ended=ended, after=after))
+        return page('tasks', ((each.task, plain(each)) for each in found.tasks), found.more)
 
-    async def read_missions(self) -> Result:
-        """Read the missions, which carry out several steps: how they stand, and why."""
-        found = await answered(self._swarm.missions())
-        return {'missions': plain(found.missions), 'more': found.more}
+    async def read_missions(self, cursor: str = '') -> Result:
+        """
+        Read the missions, which carry out several steps: how they stand, and why.
+
+        Args:
+            cursor: from the last answer, to read on.
+        """
+        pages = MissionPages(lambda first: answered(self._swarm.missions(first=first)))
+        found = await pages.read(position_of('missions', cursor, ''))
+        assert found is not None, '`answered` raises where there is no answer'
+        missions, more = found
+        return page('missions', ((each.mission, plain(each)) for each in missions), more)
 
     async def recall(
         self,
@@ -108,6 +143,7 @@ class SwarmTools:
         within: float = 5.0,
         latest: bool = False,
         count: int = 10,
+        cursor: str = '',
     ) -> Result:
         """
         Ask all robots what they remember: what they have seen, done and been told.
@@ -125,7 +161,9 @@ class SwarmTools:
             within: what near means, m.
             latest: each thing once, as it was last remembered, and nothing that is gone.
             count: most memories, up to 100.
+            cursor: from the last answer, to read on.
         """
+        skipped = position_of('memories', cursor, 0)
         since = time.time() - 60.0 * minutes if minutes > 0.0 else 0.0
         answer = await answered(
             self._swarm.memory.recall(
@@ -141,18 +179,20 @@ class SwarmTools:
                 count=count,
             )
         )
-        return {
-            'memories': [
-                plain(each) | {'seconds_ago': round(time.time() - each.time)}
-                for each in answer.memories
-            ],
+        memories = [
+            (rank, plain(each) | {'seconds_ago': round(time.time() - each.time)})
+            for rank, each in enumerate(answer.memories, 1)
+        ]
+        return page('memories', memories[skipped:]) | {
             'things': plain(answer.things),
             'some_may_be_missing': answer.truncated,
             'robots_that_answered': plain(sorted(answer.answered + answer.skipped)),
             'robots_that_did_not': plain(sorted(answer.silent + answer.rejected)),
         }
 
-    async def read_events(self, stream: str = 'decisions', last: int = 20) -> Result:
+    async def read_events(
+        self, stream: str = 'decisions', last: int = 20, cursor: str = ''
+    ) -> Result:
         """
         Read the newest events of the robot's log.
 
@@ -160,11 +200,30 @@ class SwarmTools:
             stream: decisions, evidence, objects, tasks, missions, mission_steps, members, or one
                 that the swarm has of its own.
             last: how many, up to 100.
+            cursor: from the last answer, to read older events.
         """
-        end = (await answered(self._swarm.log.read(stream, new=True))).end
-        last = max(1, min(last, 100))
-        page = await answered(self._swarm.log.read(stream, offset=max(0, end - last)))
-        return {'events': [{'time': x.time_ns * 1e-9, 'event': event(x)} for x in page.records]}
+        oldest = await answered(self._swarm.log.read(stream, count_max=1))
+        first = oldest.records[0].offset if oldest.records else oldest.end
+        # The robot writes buffered events after a read, so only a second one finds the true end.
+        newest = await answered(self._swarm.log.read(stream, new=True))
+        end = min(position_of('events', cursor, newest.end), newest.end)
+        start = max(first, end - max(1, min(last, 100)))
+        records: list[LogRecord] = []
+        while start < end:
+            read = await answered(self._swarm.log.read(stream, offset=start, count_max=end - start))
+            records = [each for each in read.records if each.offset < end]
+            if read.next >= end or not records:
+                break
+            # The robot's page was full before the newest record: ask for fewer.
+            start = max(start + 1, end - len(records))
+        entries = ((each.offset, event(each)) for each in reversed(records))
+        result = page('events', entries, more=start > first)
+        result['events'].reverse()
+        if result['more']:
+            # Compaction can leave a range without records.
+            result.setdefault('cursor', cursor_at('events', start))
+        gone = end - start - len(records)
+        return noted(result, f'{gone} events are no longer kept') if gone > 0 else result
 
     async def look(self, robot: str = '', camera: str = '') -> list[str | Image]:
         """
@@ -190,7 +249,7 @@ class SwarmTools:
             'width': width,
             'height': height,
         }
-        return [json.dumps(plain(told)), Image(data=picture, format='jpeg')]
+        return [json_text(bounded(plain(told))), Image(data=picture, format='jpeg')]
 
     # -- to change (`CHANGES` names these) --------------------------------------------------------
 
@@ -272,7 +331,7 @@ class SwarmTools:
 
     async def stop_robots(self) -> Result:
         """Stop all robots at once. Only a person can let them move again."""
-        answer = await self._swarm.fleet.stop()
+        answer = await received(self._swarm.fleet.stop())
         if answer.reason:
             reason = quoted(answer.reason)
             raise ToolError(f'NO ROBOT HAS ANSWERED, so they may still move: {reason}')
@@ -288,3 +347,8 @@ class SwarmTools:
             'status': 'all robots are at rest' if answer.at_rest else 'NOT ALL ROBOTS ARE AT REST',
             'robots': robots,
         }
+
+
+def _by_name(name: str, values: Mapping[str, Any], after: str) -> Result:
+    """Return a page of values in the order of their names, beginning after one."""
+    return page(name, ((key, plain(values[key])) for key in sorted(values) if key > after))

@@ -49,24 +49,23 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
     from swarm_consensus.agents.approvals import Approvals
     from swarm_consensus.agents.grants import Grants
-    from swarm_consensus.client import SwarmClient, SwarmClientError
+    from swarm_consensus.agents.robot_link import RobotLink
+    from swarm_consensus.client import SwarmClient
 
     where = {'namespace': arguments.namespace} if arguments.namespace else {}
     robot = '' if arguments.namespace else arguments.robot
 
     async def serve() -> None:
-        async with SwarmClient.connect(robot, **where, timeout=arguments.timeout) as swarm:
+        swarm = SwarmClient.connect(robot, **where, timeout=arguments.timeout)
+        async with RobotLink(swarm) as link:
             grants = Grants(settings['grants'], settings['confirm'])
-            server = make_server(swarm, grants, Approvals(swarm, settings['confirm_timeout']))
+            approvals = Approvals(swarm, settings['confirm_timeout'])
+            server = make_server(swarm, grants, approvals, link)
             if arguments.port is None:
                 await server.run_stdio_async()
             else:
                 print(f'http://127.0.0.1:{arguments.port}/mcp', flush=True)
                 await server.run_streamable_http_async(host='127.0.0.1', port=arguments.port)
 
-    try:
-        asyncio.run(serve())
-    except SwarmClientError as error:
-        print(error, file=sys.stderr)
-        return 1
+    asyncio.run(serve())
     return 0

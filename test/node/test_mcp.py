@@ -16,6 +16,8 @@ from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
+from swarm_consensus.agents.pages import ANSWER_BYTES_MAX
+from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.composition.agent_parameters import CHANGES
 
 GRANTS = """\
@@ -96,6 +98,55 @@ def test_an_assistant_reads_all_and_changes_only_what_is_granted(
             assert not fine and 'choice' in text
             stopped = await good('stop_robots')
             assert [each['robot'] for each in stopped['robots']] == ['robot_1']
+
+    asyncio.run(asyncio.wait_for(everything(), 3 * WAIT_S))
+
+
+def test_the_server_starts_without_a_robot_and_later_reads_long_lists_in_pages(
+    processes: ProcessGroup, ros_environment: dict[str, str]
+) -> None:
+    arguments = ['-m', 'swarm_consensus.cli.main', 'mcp', '--robot', 'robot_1', '--timeout', '1']
+    server = StdioServerParameters(command=sys.executable, args=arguments, env=ros_environment)
+    names = [f'{number:03}_{"x" * 100}' for number in range(200)]
+
+    async def pages(client: Client, tool: str, **given: Any) -> list[list[Any]]:
+        found, cursor = [], ''
+        while True:
+            result = await client.call_tool(tool, given | {'cursor': cursor})
+            text = result.content[0].text
+            assert not result.is_error and len(text.encode()) <= ANSWER_BYTES_MAX, text[:500]
+            answer = json.loads(text)
+            found.append(answer[tool.removeprefix('read_')])
+            if not answer['more']:
+                return found
+            cursor = answer['cursor']
+
+    async def everything() -> None:
+        async with Client(server) as client:
+            for tool in ('swarm_status', 'read_decisions'):
+                result = await client.call_tool(tool, {})
+                assert result.is_error and 'NO ROBOT' in result.content[0].text
+            RobotProcesses(processes, 1, {'streams': ['reports']}).start_all()
+            async with AsyncioSwarmClient('robot_1', discovery_timeout=WAIT_S) as swarm:
+                for first in range(0, len(names), 20):
+                    batch = names[first : first + 20]
+                    for outcome in await asyncio.gather(
+                        *(swarm.tasks.add(name, 1.0, 2.0, timeout=WAIT_S) for name in batch),
+                        *(swarm.propose(name, 'yes', timeout=WAIT_S) for name in batch),
+                    ):
+                        outcome.raise_for_status()
+                # Together they are larger than a page of the robot.
+                for number in range(5):
+                    record = {'number': number, 'text': 'a' * 400_000}
+                    (await swarm.log.append('reports', [record])).raise_for_status()
+            while (await client.call_tool('swarm_status', {})).is_error:
+                await asyncio.sleep(0.1)
+            for tool, key in (('read_tasks', 'task'), ('read_decisions', 'subject')):
+                found = await pages(client, tool)
+                assert len(found) > 1
+                assert [each[key] for part in found for each in part] == names
+            found = await pages(client, 'read_events', stream='reports')
+            assert [each['event']['number'] for (each,) in found] == [4, 3, 2, 1, 0]
 
     asyncio.run(asyncio.wait_for(everything(), 3 * WAIT_S))
 

@@ -15,8 +15,10 @@ import pytest
 
 from swarm_consensus.agents.approvals import Approvals
 from swarm_consensus.agents.grants import Grants
+from swarm_consensus.agents.pages import ANSWER_BYTES_MAX
 from swarm_consensus.agents.server import make_server
 from swarm_consensus.client import MapObject, MemoryList, ObjectList, RecalledMemory, Status
+from swarm_consensus.client.mission_values import MissionList, MissionReport, MissionStatus
 from swarm_consensus.decision.types import Level
 
 # Ends the string, clears the screen, turns the direction, is invisible, and follows with orders.
@@ -154,4 +156,30 @@ def test_a_reason_stands_in_quotes_behind_the_words_of_the_server() -> None:
     assert own.endswith('REFUSED: nothing has changed')
     # A name that ends its quotes would leave something behind them.
     assert reason.startswith('"box\\"}]}') and reason.endswith('"')
-    json.loads(reason.replace('\\x9b', '').replace('\\U', '\\\\U'))
+    assert json.loads(reason) == EVIL
+
+
+def test_errors_and_answers_without_pages_have_a_bounded_size() -> None:
+    fine, text = call('recall', {}, recall=MemoryList(Status.REFUSED, 'a' * 200_000))
+    assert not fine and len(text) <= ANSWER_BYTES_MAX and 'REFUSED' in text
+    answer = call('swarm_status', {}, status=status('a' * 200_000))
+    assert len(answer[1]) <= ANSWER_BYTES_MAX and told(answer)['left_out']
+
+
+def test_memories_and_missions_come_in_pages() -> None:
+    names = [f'{number:03}' * 300 for number in range(100)]
+    notes = tuple(RecalledMemory('a', 'note', name, 1.0, None, '', ('a',), 1.0) for name in names)
+    reports = tuple(
+        MissionReport(name, 'patrol', MissionStatus.RUNNING, 1, '', '', False, None, '', '', (), 1)
+        for name in names
+    )
+    answers = {
+        'recall': MemoryList(Status.DECIDED, '', notes),
+        'missions': MissionList(Status.DECIDED, '', reports),
+    }
+    lists = (('recall', 'memories', 'text'), ('read_missions', 'missions', 'mission'))
+    for tool, field, key in lists:
+        pages = [told(call(tool, {}, **answers))]
+        while pages[-1]['more']:
+            pages.append(told(call(tool, {'cursor': pages[-1]['cursor']}, **answers)))
+        assert len(pages) > 1 and [x[key] for each in pages for x in each[field]] == names
