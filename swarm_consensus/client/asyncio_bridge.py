@@ -108,6 +108,34 @@ class Bridge:
         :param service: names what is asked, where that is always the same service; once it has
             answered, the future is made here.
         """
+        waiter, cancel = self._begin(start, service)
+        try:
+            answer = await waiter
+        except asyncio.CancelledError:
+            cancel()
+            raise
+        finally:
+            self._waiters.discard(waiter)
+        if service is not None:
+            self._known.add(service)
+        return answer
+
+    def spawn(self, start: Callable[[Any], PollingFuture[T]]) -> asyncio.Future[T]:
+        """Like `ask`, but the work starts at once, even if the event loop is blocked next."""
+        waiter, cancel = self._begin(start, None)
+
+        def ended(_: object) -> None:
+            self._waiters.discard(waiter)
+            if waiter.cancelled():
+                cancel()
+
+        waiter.add_done_callback(ended)
+        return waiter
+
+    def _begin(
+        self, start: Callable[[Any], PollingFuture[T]], service: object
+    ) -> tuple[asyncio.Future[T], Callable[[], None]]:
+        """Start a call; return the future of its result, and a function that cancels it."""
         thread, returns = self._running(), self._returns
         assert returns is not None
         loop = asyncio.get_running_loop()
@@ -137,16 +165,7 @@ class Bridge:
         else:
             thread.run(begin, failed)
         self._waiters.add(waiter)
-        try:
-            answer = await waiter
-        except asyncio.CancelledError:
-            thread.run(give_up, lambda _: None)
-            raise
-        finally:
-            self._waiters.discard(waiter)
-        if service is not None:
-            self._known.add(service)
-        return answer
+        return waiter, lambda: thread.run(give_up, lambda _: None)
 
     def iterate(self, start: Callable[[Any], Stream[T]]) -> AsyncIterator[T]:
         """

@@ -23,6 +23,7 @@ from swarm_consensus.client.event_log_values import (
 )
 from swarm_consensus.client.given import carried
 from swarm_consensus.client.keyvalue import AsyncioKeyValueMethods, KeyValueMethods
+from swarm_consensus.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.client.log_consumers import Consumer
 from swarm_consensus.client.log_producers import Lanes
 from swarm_consensus.client.log_reader import LogReader
@@ -81,7 +82,13 @@ class EventLog(ClientMethods):
         return LogReader(self, self._loop, stream, offset, since, new, follow)
 
     def consume(
-        self, stream: str, name: str, robots: Sequence[str], *, ttl: float = 10.0
+        self,
+        stream: str,
+        name: str,
+        robots: Sequence[str],
+        *,
+        ttl: float = 10.0,
+        hang_timeout: float = HANG_TIMEOUT_S,
     ) -> Consumer:
         """
         Return a consumer: `async with` it, and iterate over it for records and then new ones.
@@ -94,9 +101,13 @@ class EventLog(ClientMethods):
         :param name: of the consumer.
         :param robots: those whose stream is read; the same for all programs of one name.
         :param ttl: s after which others read the robots of a program that has died or is cut off.
+        :param hang_timeout: s that an asyncio program may block its event loop and keep its robots;
+            at least `ttl` is used.
         :raises LockLostError: during the block or by `done()`, if another program has taken over.
         """
-        return Consumer(self, self._keys, self._loop, carried(stream), carried(name), robots, ttl)
+        return Consumer(
+            self, self._keys, self._loop, carried(stream), carried(name), robots, ttl, hang_timeout
+        )
 
     def shared(self, robots: Sequence[str]) -> SharedLog:
         """

@@ -15,7 +15,8 @@ from swarm_consensus.client.keyvalue_values import (
     key_change_from,
     key_range_from,
 )
-from swarm_consensus.client.locks import Election, Lock
+from swarm_consensus.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
+from swarm_consensus.client.loops import Job
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, asked, iterated, unchanged
@@ -236,7 +237,9 @@ class KeyValueMethods(ClientMethods):
 
     # -- locks --------------------------------------------------------------------------------
 
-    def lock(self, key: str, *, owner: str = '', ttl: float = 10.0) -> Lock:
+    def lock(
+        self, key: str, *, owner: str = '', ttl: float = 10.0, hang_timeout: float = HANG_TIMEOUT_S
+    ) -> Lock:
         """
         Return a lock: `async with swarm.lock('shelf/A'):` waits until it is free, and holds it
         during the block.
@@ -245,11 +248,20 @@ class KeyValueMethods(ClientMethods):
             value.
         :param owner: name that people see; '': host and process of this program.
         :param ttl: s after which the lock is free if its holder has died or is cut off.
+        :param hang_timeout: s that an asyncio program may block its event loop and keep the lock;
+            at least `ttl` is used.
         :raises LockLostError: the lock was lost during the block, and another client may have it.
         """
-        return Lock(self, self._loop, carried(key), owner, ttl)
+        return Lock(self, self._loop, carried(key), owner, ttl, hang_timeout)
 
-    def election(self, key: str, *, candidate: str = '', ttl: float = 10.0) -> Election:
+    def election(
+        self,
+        key: str,
+        *,
+        candidate: str = '',
+        ttl: float = 10.0,
+        hang_timeout: float = HANG_TIMEOUT_S,
+    ) -> Election:
         """
         Return an election: `async with swarm.election('supervisor'):` waits until this candidate
         leads.
@@ -257,10 +269,15 @@ class KeyValueMethods(ClientMethods):
         :param key: key that exists in the store while somebody leads, with the leader as its value.
         :param candidate: name of this candidate; '': host and process of this program.
         :param ttl: s after which another candidate can lead if the leader has died or is cut off.
+        :param hang_timeout: s that an asyncio program may block its event loop and keep the lead;
+            at least `ttl` is used.
         :raises LockLostError: the lead was lost during the block, and another candidate may have
             it.
         """
-        return Election(self, self._loop, carried(key), candidate, ttl)
+        return Election(self, self._loop, carried(key), candidate, ttl, hang_timeout)
+
+    def _spawn_on_node(self, renewal: Renewal) -> Job[None]:
+        return self._play(renewal)
 
     # -- watching -----------------------------------------------------------------------------
 
@@ -327,6 +344,10 @@ class AsyncioKeyValueMethods(Twin):
     lock = unchanged(KeyValueMethods.lock)
     election = unchanged(KeyValueMethods.election)
     key_events = iterated(KeyValueMethods.key_events)
+
+    def _spawn_on_node(self, renewal: Renewal) -> Job[None]:
+        """Run a coroutine in the thread of the client, where user code cannot block it."""
+        return self._bridge.spawn(lambda client: self._origin(client)._spawn_on_node(renewal))
 
 
 def _expecting(

@@ -4,11 +4,14 @@ Locks and elections: a key that only one client has, under a lease that it keeps
 Whoever holds one knows in time when it is lost: the lease ends by committed time, never before its
 ttl has passed, and the holder counts from when it asked for it. Its `index` grows from one holder
 to the next, so that what the lock protects can refuse a holder that is late.
+
+The lease is renewed in the executor of the client's node. In an asyncio program that is another
+thread, so blocking code keeps the lock. A heartbeat in the user's loop detects code that hangs.
 """
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import aclosing, suppress
 import logging
 import math
@@ -32,6 +35,11 @@ SURE_SHARE = 0.9
 # A lock is tried again after so long even if nothing was heard of its end.
 RETRY_S = 10.0
 PAUSE_S = 0.2
+# The default of Kafka's max.poll.interval.ms, which has the same purpose.
+HANG_TIMEOUT_S = 300.0
+_NOT_RENEWED = 'its lease could not be renewed in time'
+
+Renewal = Callable[['KeyCalls', Loop], Coroutine[Any, Any, None]]
 
 
 class KeyCalls(Protocol):
@@ -45,6 +53,7 @@ class KeyCalls(Protocol):
     ) -> Awaitable[KeyChange]: ...
     def get(self, key: str, *, linearizable: bool = True) -> Awaitable[KeyRange]: ...
     def key_events(self, prefix: str = '', *, from_index: int = 1) -> Any: ...
+    def _spawn_on_node(self, renewal: Renewal) -> Job[None]: ...
 
 
 class Lock:
@@ -59,10 +68,18 @@ class Lock:
     """
 
     def __init__(
-        self, calls: KeyCalls, loop: Loop, key: str, owner: str, ttl: float
+        self,
+        calls: KeyCalls,
+        loop: Loop,
+        key: str,
+        owner: str,
+        ttl: float,
+        hang_timeout: float = HANG_TIMEOUT_S,
     ) -> None:
         if not (ttl > 0 and math.isfinite(ttl)):
             raise ValueError(f'ttl is {ttl} s, must be greater than 0')
+        if not hang_timeout > 0:
+            raise ValueError(f'hang_timeout is {hang_timeout} s, must be greater than 0')
         self.key = key
         self.owner = owner or f'{socket.gethostname()}:{os.getpid()}'
         self.index = 0
@@ -71,14 +88,18 @@ class Lock:
         self._ttl = ttl
         self._lease = 0
         self._sure = Deadline(0.0)
-        self._keeping: Job[None] | None = None
+        self._hang_timeout = max(hang_timeout, ttl)
+        self._responsive = Deadline(0.0)
+        self._expiry_reason = _NOT_RENEWED
+        # Not empty while the block runs.
+        self._jobs: list[Job[None]] = []
         self._interruption: Interruption | None = None
         self._lost = ''
 
     @property
     def held(self) -> bool:
         """Whether it is held for sure."""
-        return self._keeping is not None and not self._lost and self._sure.left > 0
+        return bool(self._jobs) and not self._lost and self._sure.left > 0
 
     async def __aenter__(self) -> Self:
         if self.index:
@@ -93,7 +114,13 @@ class Lock:
             await self._give_back()
             raise
         self._interruption = self._loop.interruption()
-        self._keeping = self._loop.spawn(self._keep())
+        self._responsive.put_off(self._hang_timeout)
+        parts = [
+            self._calls._spawn_on_node(self._renew),
+            self._loop.spawn(self._heartbeat()),
+            self._loop.spawn(self._sure.passed(self._loop)),
+        ]
+        self._jobs = [self._loop.spawn(self._interrupt_on_loss(parts)), *parts]
         return self
 
     async def __aexit__(
@@ -102,16 +129,20 @@ class Lock:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        keeping, self._keeping = self._keeping, None
-        assert keeping is not None and self._interruption is not None
-        keeping.cancel()
+        jobs, self._jobs = self._jobs, []
+        assert self._interruption is not None
+        for job in jobs:
+            job.cancel()
+        if not self._sure.left:
+            # The block may end without an await, before any job has noticed the expiry.
+            self._lost = self._lost or self._expiry_reason
         cancelled = self._interruption.end(error)
         if self._lost:
             if error is None or cancelled:
                 raise LockLostError(self.key, self._lost) from error
             return
         if kind is not GeneratorExit:
-            await ended(self._loop, keeping)
+            await ended(self._loop, *jobs)
             await self._give_back()
 
     # -- taking it --------------------------------------------------------------------------------
@@ -194,36 +225,47 @@ class Lock:
 
     # -- keeping it -------------------------------------------------------------------------------
 
-    async def _keep(self) -> None:
-        """Keep the lease alive; tell at once when the lock is lost."""
-        parts = [
-            self._loop.spawn(self._renew()),
-            self._loop.spawn(self._sure.passed(self._loop)),
-        ]
+    async def _interrupt_on_loss(self, parts: list[Job[None]]) -> None:
+        """Cancel the block as soon as one of the jobs that keep the lock has ended."""
         try:
             await first_ended(self._loop, parts)
-            self._lost = self._lost or 'its lease could not be renewed in time'
+            self._lost = self._lost or self._expiry_reason
         except SwarmClientError as error:
             self._lost = str(error)
         finally:
             for part in parts:
                 part.cancel()
-        if self._keeping is not None and self._interruption is not None:
+        if self._jobs and self._interruption is not None:
             self._interruption.interrupt()
 
-    async def _renew(self) -> None:
-        """Renew until the lock is lost."""
+    async def _heartbeat(self) -> None:
+        """Show the renewal that the user's loop is running."""
         while True:
+            self._responsive.put_off(self._hang_timeout)
             await self._loop.sleep(self._ttl / RENEWALS)
+
+    async def _renew(self, calls: KeyCalls, loop: Loop) -> None:
+        """Renew until the lock is lost. This may run in another thread than the block."""
+        lease = self._lease
+        while True:
+            await loop.sleep(self._ttl / RENEWALS)
+            while not self._responsive.left:
+                self._expiry_reason = (
+                    f'the program was blocked for more than {self._hang_timeout:g} s (hang_timeout)'
+                )
+                if not self._sure.left:
+                    return
+                await loop.sleep(PAUSE_S)
             asked_s = time.monotonic()
-            answer = await self._calls.keep_alive(self._lease, timeout=self._ttl / RENEWALS)
+            answer = await calls.keep_alive(lease, timeout=self._ttl / RENEWALS)
             if answer.result is ResultStatus.LEASE_NOT_FOUND:
                 self._lost = 'its lease has ended'
                 return
             if not answer.done:
                 continue
             self._sure.put_off(asked_s + SURE_SHARE * self._ttl - time.monotonic())
-            found = await self._calls.get(self.key, linearizable=False)
+            self._expiry_reason = _NOT_RENEWED
+            found = await calls.get(self.key, linearizable=False)
             taken = found.status is Status.DECIDED and found.applied_index >= self.index
             if taken and (found.item is None or found.item.modified_index != self.index):
                 self._lost = 'somebody has deleted or changed its key'

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Sequence
+from functools import partial
 from types import TracebackType
 from typing import Any, Protocol, Self
 import uuid
@@ -18,7 +19,7 @@ import uuid
 from swarm_consensus.client.errors import LockLostError, RecordsGoneError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import LogPage, LogRecord
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyRange
-from swarm_consensus.client.locks import Lock
+from swarm_consensus.client.locks import HANG_TIMEOUT_S, Lock
 from swarm_consensus.client.loops import Job, Loop, ended
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.runtime_requests import INACTIVE
@@ -45,7 +46,7 @@ class Keys(Protocol):
     def put(
         self, key: str, value: str, *, expected_version: int, request_id: str
     ) -> Awaitable[KeyChange]: ...
-    def lock(self, key: str, *, ttl: float = 10.0) -> Lock: ...
+    def lock(self, key: str, *, ttl: float, hang_timeout: float) -> Lock: ...
 
 
 class Log(Protocol):
@@ -174,6 +175,7 @@ class Consumer(AsyncIterator[LogRecord]):
         name: str,
         robots: Sequence[str],
         ttl: float,
+        hang_timeout: float = HANG_TIMEOUT_S,
     ) -> None:
         if not robots or not name:
             raise ValueError('give the name of the consumer, and the robots whose stream it reads')
@@ -183,9 +185,9 @@ class Consumer(AsyncIterator[LogRecord]):
         self._stream = stream
         self._prefix = f'log/{name}/{stream}/'
         self._robots = sorted(set(robots))
-        self._ttl = ttl
+        self._lock = partial(keys.lock, ttl=ttl, hang_timeout=hang_timeout)
         self._own = f'{self._prefix}@members/{uuid.uuid4().hex}'
-        self._member = keys.lock(self._own, ttl=ttl)
+        self._member = self._lock(self._own)
         self._jobs: list[Job[None]] = []
         self._assigned: frozenset[str] = frozenset()
         self._places: dict[str, Place] = {}
@@ -271,7 +273,7 @@ class Consumer(AsyncIterator[LogRecord]):
                 await self._loop.sleep(LOOK_S)
                 continue
             try:
-                async with self._keys.lock(f'{self._prefix}{robot}/holder', ttl=self._ttl):
+                async with self._lock(f'{self._prefix}{robot}/holder'):
                     await self._read(robot)
             except (LockLostError, RobotNotFoundError):
                 # Another program has it now, or it is switched off: the others go on.

@@ -10,6 +10,7 @@ from typing import Any
 from swarm_consensus.client.errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, keys_of
 from swarm_consensus.client.given import carried
+from swarm_consensus.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.client.log_consumers import Consumer
 from swarm_consensus.client.log_epochs import SHARED, Epochs
 from swarm_consensus.client.log_producers import Lanes
@@ -55,14 +56,17 @@ class SharedLog:
         """Iterate over the records of a stream, and then over each new one; see `swarm.log`."""
         return LogReader(self, self._loop, stream, offset, since, new, follow)
 
-    def consume(self, stream: str, name: str, *, ttl: float = 10.0) -> Consumer:
+    def consume(
+        self, stream: str, name: str, *, ttl: float = 10.0, hang_timeout: float = HANG_TIMEOUT_S
+    ) -> Consumer:
         """
         Return a consumer; see `swarm.log.consume`.
 
         Of the programs that consume under one name, one reads, and the others stand by.
         """
+        stream, name = carried(stream), carried(name)
         return Consumer(
-            _OneSource(self), self._keys, self._loop, carried(stream), carried(name), [SHARED], ttl
+            _OneSource(self), self._keys, self._loop, stream, name, [SHARED], ttl, hang_timeout
         )
 
     async def append(

@@ -6,8 +6,8 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEventKind, KeyRange
-from swarm_consensus.client.locks import Lock
-from swarm_consensus.client.loops import AsyncioLoop
+from swarm_consensus.client.locks import Lock, Renewal
+from swarm_consensus.client.loops import AsyncioLoop, Job
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.keyvalue import (
     ANY,
@@ -108,8 +108,11 @@ class LocalKeys:
         items = [item for item in found if item.key.startswith(prefix)]
         return KeyRange(Status.DECIDED, '', tuple(items), False, self.index)
 
-    def lock(self, key: str, *, ttl: float = 10.0) -> Lock:
-        return Lock(self, AsyncioLoop(), key, '', ttl)
+    def lock(self, key: str, *, ttl: float, hang_timeout: float) -> Lock:
+        return Lock(self, AsyncioLoop(), key, '', ttl, hang_timeout)
+
+    def _spawn_on_node(self, renewal: Renewal) -> Job[None]:
+        return asyncio.create_task(renewal(self, AsyncioLoop()))
 
     async def key_events(self, prefix: str = '', *, from_index: int = 1) -> AsyncIterator[KeyEvent]:
         told = 0

@@ -90,6 +90,12 @@ def test_its_loss_cancels_the_block_and_is_told(loss: str, reason: str) -> None:
     assert cancelled == [True]
 
 
+@pytest.mark.parametrize('hang_timeout', [0.0, -1.0, float('nan')])
+def test_an_invalid_hang_timeout_is_refused(hang_timeout: float) -> None:
+    with pytest.raises(ValueError, match='hang_timeout is'):
+        LocalKeys().lock('shelf', ttl=TTL_S, hang_timeout=hang_timeout)
+
+
 def test_errors_and_cancellations_of_the_user_stay_theirs() -> None:
     calls = LocalKeys()
 
