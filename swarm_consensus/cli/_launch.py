@@ -32,6 +32,7 @@ from swarm_consensus.composition.parameter_file import (
     prepare,
     tool_environment,
 )
+from swarm_consensus.composition.rule_warnings import rule_warnings
 from swarm_consensus.composition.supervision import EXIT_CONFIGURATION
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
@@ -80,6 +81,7 @@ def actions_of(
         specs.append(compose_view(swarm, use_sim_time=use_sim_time))
         actions.append(_frame_of_markers(environment))
     warnings = middleware.warnings(swarm.network, len(specs), len(swarm.robots))
+    warnings += rule_warnings(swarm)
     actions += [LogInfo(msg=warning) for warning in warnings]
     for spec in specs:
         node = _node(prepare(spec, directory), argument(context, 'log_level'), respawn)

@@ -25,6 +25,7 @@ from swarm_consensus.composition.node_names import CONSENSUS_NODE, INFERENCE_NOD
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.renaming import resolved
+from swarm_consensus.composition.rule_warnings import rule_warnings
 from swarm_consensus.composition.supervision import Event, EventKind, Patience, Phase, Respawn
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm import Swarm
@@ -209,7 +210,8 @@ class _Run:
         try:
             with self._supervisor:
                 network, robots = self._swarm.network, len(self._swarm.robots)
-                for warning in middleware.warnings(network, len(self._specs), robots):
+                warnings = middleware.warnings(network, len(self._specs), robots)
+                for warning in (*warnings, *rule_warnings(self._swarm)):
                     self._console.say(warning, error=True)
                 self._supervisor.start()
                 self._say_ready()
