@@ -17,8 +17,8 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._kafka import kafka_target
 from swarm_consensus.cli._printing import escaped, print_json
-from swarm_consensus.cli._times import since_1970
 from swarm_consensus.cli.kv import shown
+from swarm_consensus.composition.quantities import read_time
 from swarm_consensus.protocols.json_text import json_text
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     for below in (read, export, play):
         below.add_argument('--offset', type=int, help='begin with this record; default: the oldest')
         below.add_argument(
-            '--since', metavar='TIME', help='begin here: 10min (ago), or 2026-05-01T12:00'
+            '--since', metavar='TIME', help='begin here: 10min (ago), 07:00 or 2026-05-01T12:00'
         )
     tail.add_argument('--last', type=int, default=0, metavar='N', help='begin with the last N')
     for below in (tail, read):
@@ -61,6 +61,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         below.add_argument(
             '--base64', action='store_true', help='with --json: write bytes and uint8[] as base64'
         )
+    export.add_argument(
+        '--skip-refused',
+        action='store_true',
+        help='Kafka: skip records that the broker refuses permanently, such as too large ones',
+    )
     export.add_argument(
         '--kafka-config', type=Path, metavar='FILE', help='settings of librdkafka, as name=value'
     )
@@ -122,7 +127,7 @@ def _since(arguments: argparse.Namespace) -> float | None:
             raise ValueError('give one of --offset and --since')
         if not 0 <= arguments.offset < 2**63:
             raise ValueError(f'offset {arguments.offset} never was')
-    return since_1970(arguments.since, time.time()) if arguments.since else None
+    return read_time(arguments.since, time.time()) if arguments.since else None
 
 
 def _log(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> AsyncioEventLog | SharedLog:
@@ -198,8 +203,10 @@ async def _export(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
 
     if '://' in arguments.target:
         return await _export_to_kafka(arguments, client)
-    if arguments.follow or arguments.json or arguments.kafka_config:
-        raise ValueError('--follow, --json and --kafka-config are for kafka://HOST:PORT/TOPIC')
+    if arguments.follow or arguments.json or arguments.kafka_config or arguments.skip_refused:
+        raise ValueError(
+            '--follow, --json, --skip-refused and --kafka-config are for kafka://HOST:PORT/TOPIC'
+        )
     try:
         count = await export(
             _log(arguments, client),
@@ -233,6 +240,7 @@ async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioSwarmCl
     export = KafkaExport(
         *(_log(arguments, client), arguments.stream, topic),
         follow=arguments.follow, timeout_s=timeout_s, warn=_warn,
+        skip_refused=arguments.skip_refused,
     )  # fmt: skip
     encode = (lambda record: as_json(record, arguments.base64).encode()) if arguments.json else None
     with closing(topic):

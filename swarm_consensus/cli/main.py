@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import argparse
 import ast
 from collections.abc import Sequence
 import importlib
@@ -10,7 +9,8 @@ import os
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._printing import escape_unencodable
+from swarm_consensus.cli._arguments import Parser
+from swarm_consensus.cli._printing import escape_unencodable, escaped_output
 from swarm_consensus.composition.ros_home import NoLogFolderError
 
 _NO_VERBS = ('main',)
@@ -39,8 +39,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     :return: exit code.
     """
     escape_unencodable()
-    given = list(sys.argv[1:] if arguments is None else arguments)
-    parser = argparse.ArgumentParser(
+    with escaped_output():
+        return _run(list(sys.argv[1:] if arguments is None else arguments))
+
+
+def _run(given: list[str]) -> int:
+    parser = Parser(
         prog='swarm', description='Run and use a swarm of robots that decide together.'
     )
     parser.add_argument(

@@ -23,6 +23,7 @@ from swarm_testing.manual import FENCE, examples
 import yaml
 
 from swarm_consensus.agents.examples import read_examples
+from swarm_consensus.cli._arguments import Parser
 from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.composition.swarm_file import parse_swarm
@@ -101,7 +102,7 @@ def test_pages_that_the_source_names_are_there() -> None:
 
 @cache
 def parser_of(verb: str) -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog=f'swarm {verb}')
+    parser = Parser(prog=f'swarm {verb}')
     importlib.import_module(f'swarm_consensus.cli.{verb.replace("-", "_")}').add_arguments(parser)
     return parser
 
@@ -147,7 +148,7 @@ def test_commands_and_options_in_the_text_exist(page: Path) -> None:
             if len(words) > 2 and (actions := actions_of(parser)):
                 assert words[2] in actions, span
         else:
-            assert words[0] != 'swarm' or words[1:2] in ([], ['<verb>']), span
+            assert words[0] != 'swarm' or words[1:2] in ([], ['<verb>'], ['--version']), span
     known = {option for verb in verbs() for option in options_of(parser_of(verb))}
     named = {span.split()[0] for span in spans(page) if span.startswith('--')}
     assert named - known <= OPTIONS_OF_OTHERS
