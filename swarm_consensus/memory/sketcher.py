@@ -13,6 +13,7 @@ from swarm_consensus.memory.stems import stems_of
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.protocols.recall.messages import SKETCH_BYTES_MAX, TIME_NS_MAX, Sketch
 from swarm_consensus.protocols.recall.sketch import add_keys, folded, has_key, memory_keys, stem_key
+from swarm_consensus.protocols.recall.words import LEGACY, UNICODE
 
 SECOND = 1_000_000_000
 PAUSE_NS = 10 * SECOND
@@ -101,6 +102,8 @@ class Sketcher:
             audience.newest_ns = max(audience.newest_ns, memory.time_ns)
         audience.number = self._store.last_number
         if words:
-            keys.update(map(stem_key, stems_of([' '.join(words)])[0]))
+            # With the stems of both analyzers, a sketch stays valid when the swarm changes over.
+            for analyzer in (UNICODE, LEGACY):
+                keys.update(map(stem_key, stems_of([' '.join(words)], analyzer)[0]))
         add_keys(audience.bits, keys)
         return keys

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 import json
@@ -16,10 +16,10 @@ from swarm_consensus.memory.columns import Array
 from swarm_consensus.memory.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.memory.index import WORDS_WEIGHT, Index
 from swarm_consensus.memory.sharing import KindRules
-from swarm_consensus.memory.stems import TOKENIZER, stems_of, word_stems
+from swarm_consensus.memory.stems import stems_of, word_stems
 from swarm_consensus.protocols.recall import Claim, Found, Memory, Query, Relation
 from swarm_consensus.protocols.recall.messages import SCORE
-from swarm_consensus.protocols.recall.words import required_words, word_shares
+from swarm_consensus.protocols.recall.words import LEGACY, UNICODE, Analyzer
 
 if TYPE_CHECKING:
     from swarm_consensus.memory.embedding import Embedder
@@ -34,6 +34,8 @@ BATCH = 16
 _DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 _COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
 _TABLES = 'memories LEFT JOIN details USING (number)'
+# Release 0.2 needs its own index to open the file after a downgrade, and ignores the other one.
+_FULL_TEXT = {LEGACY: 'words', UNICODE: 'terms'}
 
 _SCHEMA = f"""
 PRAGMA journal_mode = WAL;
@@ -44,7 +46,8 @@ CREATE TABLE IF NOT EXISTS details (
     number INTEGER PRIMARY KEY, confidence REAL, gone INTEGER, relations TEXT, picture BLOB);
 CREATE UNIQUE INDEX IF NOT EXISTS events ON memories (event) WHERE event != '';
 CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (
-    text, content = 'memories', content_rowid = 'number', tokenize = '{TOKENIZER}');
+    text, content = 'memories', content_rowid = 'number', tokenize = '{LEGACY.tokenizer}');
+CREATE VIRTUAL TABLE IF NOT EXISTS terms USING fts5 (text, tokenize = '{UNICODE.tokenizer}');
 CREATE TABLE IF NOT EXISTS model (name TEXT);
 PRAGMA user_version = {SCHEMA_VERSION};
 """
@@ -79,7 +82,7 @@ class MemoryStore:
         self.forgotten = 0
         self._asked: tuple[str, Array] | None = None
         # Of the words that were asked for last: up to which memory, and the memories with it.
-        self._postings: dict[str, tuple[int, Array]] = {}
+        self._postings: dict[tuple[Analyzer, str], tuple[int, Array]] = {}
         self._embedder = embedder
         self._count_max = count_max
         with self._typed_errors():
@@ -95,6 +98,7 @@ class MemoryStore:
         if version > SCHEMA_VERSION:
             raise MemoryStoreError(f'{self._path}: written by a newer version of this package')
         self._connection.executescript(_SCHEMA)
+        self._update_terms()
         if self._embedder is not None and self._model() != model:
             with self._transaction():
                 self._connection.execute('UPDATE memories SET vector = NULL')
@@ -111,6 +115,26 @@ class MemoryStore:
                 data = b''.join([row[-1] for row in found])
                 vectors = np.frombuffer(data, np.float16).reshape(len(found), -1)
             self._index.add([_memory(row) for row in found], vectors)
+
+    def _update_terms(self) -> None:
+        """Bring `terms` up to date with the memories that release 0.2 has added or forgotten."""
+        with self._transaction():
+            self._connection.execute(
+                'DELETE FROM terms WHERE rowid NOT IN (SELECT number FROM memories)'
+            )
+            # Numbers only rise, so the missing memories are at the end.
+            last = self._connection.execute('SELECT max(rowid) FROM terms').fetchone()[0] or 0
+            self._add_terms(
+                self._connection.execute(
+                    'SELECT number, text FROM memories WHERE number > ? ORDER BY number', (last,)
+                )
+            )
+
+    def _add_terms(self, texts: Iterable[tuple[int, str]]) -> None:
+        self._connection.executemany(
+            'INSERT INTO terms (rowid, text) VALUES (?, ?)',
+            ((number, UNICODE.indexed(text)) for number, text in texts),
+        )
 
     def _model(self) -> str:
         found = self._connection.execute('SELECT name FROM model').fetchone()
@@ -202,6 +226,7 @@ class MemoryStore:
         self._connection.execute(
             'INSERT INTO words (rowid, text) VALUES (?, ?)', (number, memory.text)
         )
+        self._add_terms([(number, memory.text)])
         if memory.confidence < 1.0 or memory.gone or memory.relations or memory.picture:
             relations = json.dumps([(each.name, each.target) for each in memory.relations])
             self._connection.execute(
@@ -221,6 +246,7 @@ class MemoryStore:
                         'FROM memories WHERE number = ?',
                         (number,),
                     )
+                    self._connection.execute('DELETE FROM terms WHERE rowid = ?', (number,))
                     self._connection.execute('DELETE FROM memories WHERE number = ?', (number,))
                     self._connection.execute('DELETE FROM details WHERE number = ?', (number,))
             self._index.forget(gone)
@@ -230,7 +256,9 @@ class MemoryStore:
 
     # -- to recall --------------------------------------------------------------------------------
 
-    def search(self, query: Query, asker: str, now_ns: int) -> tuple[Found, ...]:
+    def search(
+        self, query: Query, asker: str, now_ns: int, analyzer: Analyzer = UNICODE
+    ) -> tuple[Found, ...]:
         """
         Return what fits a question best.
 
@@ -238,7 +266,7 @@ class MemoryStore:
         :raises MemoryStoreError: the disk fails.
         """
         with self._typed_errors():
-            words = self._with_words(query.text)
+            words = self._with_words(query.text, analyzer)
         told = {asker}
         if query.audience is not None:
             told |= set(query.audience or self.peers).intersection(self.peers)
@@ -256,35 +284,40 @@ class MemoryStore:
     def _allowed(self, robots: set[str], now_ns: int) -> Array:
         return self._index.may_know(robots - {''}, self.rules, now_ns)
 
-    def _with_words(self, text: str) -> list[tuple[Array, float, bool]]:
+    def _with_words(self, text: str, analyzer: Analyzer) -> list[tuple[Array, float, bool]]:
         """Return the words of a text as `Index.search` takes them."""
-        required = required_words(text)
-        shares = word_shares(text).items()
-        return [(self._with_word(word), share, word in required) for word, share in shares]
+        required = analyzer.required(text)
+        return [
+            (self._with_word(word, analyzer), share, word in required)
+            for word, share in analyzer.shares(text).items()
+        ]
 
-    def _with_word(self, word: str) -> Array:
+    def _with_word(self, word: str, analyzer: Analyzer) -> Array:
         """Return the numbers of the memories that have a word."""
-        until, known = self._postings.pop(word, (0, np.empty(0, np.int64)))
+        until, known = self._postings.pop((analyzer, word), (0, np.empty(0, np.int64)))
+        table = _FULL_TEXT[analyzer]
         # As one text: a common word would make tens of thousands of rows.
         (new,) = self._connection.execute(
-            'SELECT group_concat(rowid) FROM words WHERE words MATCH ? AND rowid > ?',
+            f'SELECT group_concat(rowid) FROM {table}(?) WHERE rowid > ?',  # noqa: S608
             (f'"{word}"', until),
         ).fetchone()
         numbers = np.append(known, np.fromstring(new, np.int64, sep=',')) if new else known
-        self._postings[word] = self.last_number, numbers
+        self._postings[analyzer, word] = self.last_number, numbers
         if len(self._postings) > POSTINGS_MAX:
             del self._postings[next(iter(self._postings))]
         return numbers
 
-    def overstated(self, text: str, claims: Sequence[Claim]) -> tuple[str, ...]:
+    def overstated(
+        self, text: str, claims: Sequence[Claim], analyzer: Analyzer = UNICODE
+    ) -> tuple[str, ...]:
         """Return the robots that claim a clearly better score for a question than a text has."""
         texts = [each.text for each in claims]
         similar, vectors = self._meaning(text), self._vectors(texts)
-        # Without a model, what a text means is anybody's word.
+        # Without a model, a similarity score cannot be verified.
         meanings = np.ones(len(texts)) if similar is None or vectors is None else vectors @ similar
-        shares, words = word_shares(text), word_stems(text)
+        shares, words = analyzer.shares(text), word_stems(text, analyzer)
         robots = set()
-        for claim, stems, meaning in zip(claims, stems_of(texts), meanings, strict=True):
+        for claim, stems, meaning in zip(claims, stems_of(texts, analyzer), meanings, strict=True):
             score = sum(shares[word] for word, parts in words if stems.issuperset(parts))
             if not claim.by_words:
                 score = WORDS_WEIGHT * score + meaning

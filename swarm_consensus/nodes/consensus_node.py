@@ -92,6 +92,7 @@ class ConsensusNode(ManagedNode):
         self._record: Path | None = None
         self._configured: dict[str, Any] = {}
         self._driver: Driver | None = None
+        self._runtime: RobotRuntime | None = None
         self._requests = RuntimeRequests(self)
         self._again = BeginAgain(0, '')
         # Whether the runtime does nothing more that could be waited for.
@@ -157,6 +158,7 @@ class ConsensusNode(ManagedNode):
             group=ReentrantCallbackGroup(),
             failed=self._failed,
             taps=self._taps,
+            format_in_force=self._format_in_force,
         )
         for make in PARTS:
             part = make(context)
@@ -259,7 +261,7 @@ class ConsensusNode(ManagedNode):
             arguments: dict[str, Any] = {}
             for part in self._parts:
                 arguments |= part.runtime_arguments(folder, opened.incarnation)
-            return RobotRuntime(
+            self._runtime = RobotRuntime(
                 config,
                 clock=clock,
                 transport=transport,
@@ -273,6 +275,7 @@ class ConsensusNode(ManagedNode):
                 keys=self._swarm_keys,
                 **arguments,
             )
+            return self._runtime
 
         try:
             if self._record is None:
@@ -284,6 +287,10 @@ class ConsensusNode(ManagedNode):
         except BaseException:
             opened.storage.close()
             raise
+
+    def _format_in_force(self) -> int:
+        runtime = self._runtime
+        return 1 if runtime is None else runtime.format_in_force
 
     def storage_place(self, folder: Path) -> Place:
         """Return where this robot keeps its log; called in the thread of the runtime."""
@@ -309,6 +316,7 @@ class ConsensusNode(ManagedNode):
         if driver is not None:
             driver.stop()
         self._end_parts()
+        self._runtime = None
 
     def _end_parts(self) -> None:
         if self._simulation is not None:

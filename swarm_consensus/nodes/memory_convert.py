@@ -6,7 +6,7 @@ from typing import Any
 
 from builtin_interfaces.msg import Time
 
-from swarm_consensus.memory.stems import word_stems
+from swarm_consensus.memory.sharing import stored_kind
 from swarm_consensus.msg import Memory as MemoryMessage
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.nodes.convert import stamp_to_ns
@@ -34,7 +34,6 @@ from swarm_consensus.runtime.recall_events import RecallResponse
 from swarm_consensus.srv import Recall, Remember
 
 COUNT_DEFAULT, WITHIN_DEFAULT_M = 10, 5.0
-NOTE = 'note'
 JPEG = b'\xff\xd8\xff'
 
 
@@ -49,7 +48,7 @@ def memory_from_request(request: Remember.Request, now_ns: int) -> Memory:
     _require_short(text=request.text)
     _require_short(NAME_MAX, kind=request.kind, about=request.about, event=request.event)
     return Memory(
-        *(0, request.kind or NOTE, request.text, _time('stamp', request.stamp) or now_ns),
+        *(0, stored_kind(request.kind), request.text, _time('stamp', request.stamp) or now_ns),
         *(_place(request.place), request.about, request.event),
         confidence=_probability('confidence', request.confidence),
         relations=_relations(request),
@@ -115,8 +114,7 @@ def question_from_request(request: Recall.Request) -> Question:
     if 0 < query.to_ns < query.from_ns:
         raise ValueError('since is later than until')
     return Question(
-        *(query, parse_steps(request.steps), request.near, within_m, tuple(request.robots)),
-        word_stems(query.text),
+        query, parse_steps(request.steps), request.near, within_m, tuple(request.robots)
     )
 
 

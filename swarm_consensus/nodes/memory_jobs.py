@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.protocols.recall import RecallReply
+from swarm_consensus.protocols.recall.words import UNICODE, Analyzer
 from swarm_consensus.runtime.recall_events import (
     MemoryCheck,
     MemoryChecked,
@@ -17,19 +18,21 @@ MemoryJob = MemorySearch | MemoryFetch | MemoryCheck
 JobResult = MemorySearched | MemoryFetched | MemoryChecked
 
 
-def carry_out(job: MemoryJob, store: MemoryStore, now_ns: int) -> JobResult:
+def carry_out(
+    job: MemoryJob, store: MemoryStore, now_ns: int, analyzer: Analyzer = UNICODE
+) -> JobResult:
     """
     Return what goes back into the runtime.
 
     :raises MemoryStoreError: the disk fails.
     """
     if isinstance(job, MemorySearch):
-        found = store.search(job.query, job.asker, now_ns)
+        found = store.search(job.query, job.asker, now_ns, analyzer)
         return MemorySearched(job.asker, RecallReply(job.number, store.by_words, found))
     if isinstance(job, MemoryFetch):
         memories = store.read(job.numbers, job.asker, now_ns, job.pictures)
         return MemoryFetched(job.asker, job.number, tuple(memories.items()))
-    return MemoryChecked(job.number, store.overstated(job.text, job.claims))
+    return MemoryChecked(job.number, store.overstated(job.text, job.claims, analyzer))
 
 
 def failure(job: MemoryJob) -> JobResult:

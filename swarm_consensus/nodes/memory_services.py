@@ -16,6 +16,7 @@ from swarm_consensus.composition.memory_parameters import memory_parameter_name
 from swarm_consensus.decision.types import Status
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.sketcher import SketchChange
+from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.worker import MemorySettings, MemoryWorker
 from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.memory_convert import (
@@ -30,6 +31,7 @@ from swarm_consensus.nodes.parking import YieldingFuture
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
 from swarm_consensus.protocols.recall import Memory
 from swarm_consensus.protocols.recall.messages import NAME_MAX, TEXT_MAX
+from swarm_consensus.protocols.recall.words import analyzer_for
 from swarm_consensus.runtime.recall_events import (
     MemoryCheck,
     MemoryFetch,
@@ -56,6 +58,7 @@ class MemoryServices(NodePart):
         values = context.values
         config = context.config
         self._failed = context.failed
+        self._format_in_force = context.format_in_force
         can_crop = values['objects'] and values['tracks_camera_info']
         if values['memory_camera'] and (not can_crop or values['map_from_objects']):
             raise StartError(
@@ -119,8 +122,9 @@ class MemoryServices(NodePart):
         worker, driver = self._worker, self._driver
         if worker is None or driver is None:
             return
+        analyzer = analyzer_for(self._format_in_force())
         worker.read(
-            lambda store: carry_out(output, store, time.time_ns()),
+            lambda store: carry_out(output, store, time.time_ns(), analyzer),
             lambda result: driver.put(result or failure(output)),
         )
 
@@ -158,6 +162,8 @@ class MemoryServices(NodePart):
         except ValueError as error:
             answer = RecallResponse(0, Status.REFUSED, str(error))
         else:
+            stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
+            question = replace(question, stems=stems)
             timeout_ns = duration_ns(request.timeout) or TIMEOUT_DEFAULT_NS
             answer = await self._ask(lambda key: RecallRequest(key, question, timeout_ns))
         fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))

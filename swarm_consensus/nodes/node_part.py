@@ -40,6 +40,7 @@ class PartContext:
     :param taps: on what the node publishes itself, for the parts that are made after it.
     :param remember: what takes the memories of the parts that are made after it; empty: the robot
         has none.
+    :param format_in_force: returns the format that the swarm uses now; for any thread.
     """
 
     node: ManagedNode
@@ -51,6 +52,7 @@ class PartContext:
     failed: Callable[[Exception], None]
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Memory], None]] = field(default_factory=list)
+    format_in_force: Callable[[], int] = lambda: 1
 
 
 class NodePart:

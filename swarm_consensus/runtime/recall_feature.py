@@ -20,6 +20,7 @@ from swarm_consensus.protocols.recall import (
     Send,
     TeamRecall,
 )
+from swarm_consensus.protocols.recall.words import analyzer_for
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
@@ -101,7 +102,8 @@ class RecallFeature(Feature):
             there = self._there(now_ns)
             absent = set(self._robots) - {self._robot, *there}
             ticks = request.timeout_ns // self._tick_ns
-            self.team.ask(request.key, request.question, there, absent, ticks)
+            analyzer = analyzer_for(self._state.format)
+            self.team.ask(request.key, request.question, there, absent, ticks, analyzer)
         self._carry_out(outputs)
 
     def _refusal_reason(self, request: RecallRequest) -> str:

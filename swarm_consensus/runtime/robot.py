@@ -279,6 +279,11 @@ class RobotRuntime:
         self._stopped = False
 
     @property
+    def format_in_force(self) -> int:
+        """Return the newest format that all members know; for any thread."""
+        return self._state.format
+
+    @property
     def tasks(self) -> TaskBook:
         """Return the tasks as far as the log is applied here, to look at."""
         return self._state.tasks

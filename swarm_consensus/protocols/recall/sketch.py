@@ -19,7 +19,7 @@ from swarm_consensus.protocols.recall.messages import (
     Query,
     Sketch,
 )
-from swarm_consensus.protocols.recall.words import required_words, word_shares
+from swarm_consensus.protocols.recall.words import Analyzer
 
 # Sides of the squares of three grids.
 CELLS_M = (2, 16, 128)
@@ -77,7 +77,9 @@ def folded(bits: bytearray) -> bytes:
     return number.to_bytes(size, 'little')
 
 
-def may_know(sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]]) -> bool:
+def may_know(
+    sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]], analyzer: Analyzer
+) -> bool:
     """
     Return whether a robot may have a memory that fits.
 
@@ -87,9 +89,9 @@ def may_know(sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]]) -
     def has_word(word: str) -> bool:
         return all(has_key(sketch.bits, stem_key(stem)) for stem in stems.get(word, ()))
 
-    if query.from_ns > sketch.until_ns or not all(map(has_word, required_words(query.text))):
+    if query.from_ns > sketch.until_ns or not all(map(has_word, analyzer.required(query.text))):
         return False
-    if query.text and sketch.by_words and not any(map(has_word, word_shares(query.text))):
+    if query.text and sketch.by_words and not any(map(has_word, analyzer.shares(query.text))):
         return False
     return all(any(has_key(sketch.bits, key) for key in keys) for keys in _conditions(query))
 

@@ -33,6 +33,7 @@ from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.sketch_exchange import SketchExchange
 from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.protocols.recall.top_k import TopK
+from swarm_consensus.protocols.recall.words import UNICODE, Analyzer
 
 # Messages of one robot that get an answer within `repeat_ticks`.
 REQUESTS_MAX = 100
@@ -50,6 +51,7 @@ class _Open:
     key: int
     queries: Queries[Findings]
     stems: Mapping[str, tuple[str, ...]]
+    analyzer: Analyzer
     there: set[str]
     absent: set[str]
     ticks_left: int
@@ -108,7 +110,13 @@ class TeamRecall:
     # -- to ask -----------------------------------------------------------------------------------
 
     def ask(
-        self, key: int, question: Question, there: Iterable[str], absent: Iterable[str], ticks: int
+        self,
+        key: int,
+        question: Question,
+        there: Iterable[str],
+        absent: Iterable[str],
+        ticks: int,
+        analyzer: Analyzer = UNICODE,
     ) -> None:
         """
         Ask this robot and others.
@@ -118,7 +126,8 @@ class TeamRecall:
         :param ticks: by then there is an answer, with what has come.
         """
         queries, stems = Plan(question).run(), dict(question.stems)
-        self._go_on(_Open(key, queries, stems, {self._robot, *there}, set(absent), ticks), None)
+        asked = _Open(key, queries, stems, analyzer, {self._robot, *there}, set(absent), ticks)
+        self._go_on(asked, None)
 
     def _go_on(self, question: _Open, found: list[Recollection] | None) -> None:
         """Begin the next query of a question, or answer it; None: nothing was asked yet."""
@@ -144,7 +153,7 @@ class TeamRecall:
         asked = []
         for robot in sorted(meant - question.silent - question.rejected):
             held = self.sketches.held(robot)
-            if held is None or may_know(held[0], query, question.stems):
+            if held is None or may_know(held[0], query, question.stems, question.analyzer):
                 asked.append(robot)
                 continue
             sketch, age_ticks = held

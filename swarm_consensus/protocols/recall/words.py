@@ -1,28 +1,161 @@
-"""Which words of a question count; the same at all robots."""
+"""
+Splits memories and questions into words.
+
+Robots compare and verify each other's scores, so all robots of a swarm must use the same analyzer.
+"""
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
+from functools import lru_cache
+from itertools import pairwise
 import re
+import unicodedata
 
-WORDS_MAX = 32
-# Words that say something; shorter ones are in every text.
-_WORD = re.compile(r'\w{3,}|\d+')
+# Release 0.2 exchanges questions in these formats, and only has the legacy analyzer.
+LEGACY_FORMATS = (11, 12)
+# An identifier such as B4 is short, but more specific than the noun next to it.
+IDENTIFIER_WEIGHT = 8
+
 _QUOTED = re.compile(r'"([^"]*)"')
+# Short English words that occur in most texts, and the endings of contractions.
+_STOP_WORDS = frozenset(
+    'a am an as at be by do he i if in is it me my of on or so to up us we ll re s t ve'.split()
+)
+# Capitals mark a name (`IT`, `shelf A`), except for a single one at the start of the text.
+_CAPITALS = re.compile(r'\b[A-Z]{2}\b|(?<=\W)[A-HJ-Z]\b')
+_IDENTIFIER = re.compile(r'\d[^\W\d]|[^\W\d]\d')
+# Optional in writing: accents, Hebrew and Arabic vowel marks, tatweel, soft hyphen, joiners and
+# variation selectors.
+_OPTIONAL = re.compile(
+    '[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u064b-\u065f\u0670\u0640\u00ad\u200c\u200d'
+    '\u2060\ufe00-\ufe0f\U000e0100-\U000e01ef]'
+)
+# Han and Hangul, in which a single character can be a word.
+_SYLLABLES = '\u3005-\u3007\u3400-\u9fff\uf900-\ufaff\U00020000-\U0003ffff\uac00-\ud7a3'
+# Scripts without spaces between words: those above, Thai, Lao, Myanmar, Khmer and kana.
+_UNSPACED = f'{_SYLLABLES}\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff'
+# In folded text, anything that is neither `\w` nor a space is a combining mark.
+_SYLLABLE = re.compile(rf'[{_SYLLABLES}][^\w ]*')
+_CHARACTER = re.compile(rf'[{_UNSPACED}][^\w ]*')
+_RUN = re.compile(rf'(?:{_CHARACTER.pattern})+|[^ {_UNSPACED}]+')
 
 
-def required_words(text: str) -> list[str]:
-    """Return the words that a memory must have: those in double quotes, short ones too."""
-    quoted = ' '.join(_QUOTED.findall(text.lower()))
-    return list(dict.fromkeys(re.findall(r'\w+', quoted)))[:WORDS_MAX]
+class Analyzer(ABC):
+    """Rules for the words of a text. A word can be a phrase of several tokens, as `red_box` is."""
+
+    # Tokenizer of SQLite's FTS5 for the result of `indexed`, and for words.
+    tokenizer: str
+
+    @abstractmethod
+    def indexed(self, text: str) -> str:
+        """Return the text of a memory as it goes into the full-text index."""
+
+    @abstractmethod
+    def required(self, text: str) -> list[str]:
+        """Return the words that a memory must have: those in double quotes."""
+
+    @abstractmethod
+    def _weights(self, text: str) -> dict[str, int]:
+        """Return the words of a question with their weights, the required ones included."""
+
+    def shares(self, text: str) -> dict[str, float]:
+        """
+        Return the words of a question, each with its share of the score.
+
+        A long word counts more. That is less exact than word frequency, but it does not depend on
+        what else a robot remembers.
+        """
+        weights = self._weights(text)
+        total = sum(weights.values())
+        return {word: weight / total for word, weight in weights.items()}
 
 
-def word_shares(text: str) -> dict[str, float]:
+class UnicodeAnalyzer(Analyzer):
     """
-    Return the words of a text, each with its share of the text.
+    Words of any length and script, without letter case and accents.
 
-    A long word counts more. That is less exact than how seldom a word is, but it does not depend on
-    what else a robot remembers.
+    In scripts without spaces each character is a token, and a question looks for pairs of adjacent
+    characters, like the CJK bigram filter of Lucene. This needs no dictionary.
     """
-    words = list(dict.fromkeys(required_words(text) + _WORD.findall(text.lower())))[:WORDS_MAX]
-    total = sum(map(len, words))
-    return {word: len(word) / total for word in words}
+
+    # `ascii` keeps all other characters in their token; `unicode61` splits at combining marks.
+    tokenizer = 'porter ascii'
+    WORDS_MAX = 64
+
+    def indexed(self, text: str) -> str:
+        """Return the folded text, with spaces between its tokens."""
+        return ' '.join(map(_phrase, _runs(text)))
+
+    def required(self, text: str) -> list[str]:
+        """Return the quoted words; text without spaces must occur as a whole."""
+        runs = _runs(' '.join(_QUOTED.findall(text)))
+        return list(dict.fromkeys(map(_phrase, runs)))[: self.WORDS_MAX]
+
+    def _weights(self, text: str) -> dict[str, int]:
+        runs = _runs(text)
+        ignored = _STOP_WORDS - {each.lower() for each in _CAPITALS.findall(text)}
+        words, syllables = self.required(text), []
+        for run in [each for each in runs if each not in ignored] or runs:
+            words += [' '.join(pair) for pair in pairwise(_CHARACTER.findall(run))] or [run]
+            syllables += _SYLLABLE.findall(run)
+        words = list(dict.fromkeys(words + syllables))[: self.WORDS_MAX]
+        return {word: _weight(word) for word in words}
+
+
+class LegacyAnalyzer(Analyzer):
+    """The rules of release 0.2: numbers, and words of three or more characters."""
+
+    tokenizer = 'porter unicode61'
+    WORDS_MAX = 32
+
+    def indexed(self, text: str) -> str:
+        """Return the text unchanged."""
+        return text
+
+    def required(self, text: str) -> list[str]:
+        """Return the quoted words, short ones too."""
+        quoted = ' '.join(_QUOTED.findall(text.lower()))
+        return list(dict.fromkeys(re.findall(r'\w+', quoted)))[: self.WORDS_MAX]
+
+    def _weights(self, text: str) -> dict[str, int]:
+        words = dict.fromkeys(self.required(text) + re.findall(r'\w{3,}|\d+', text.lower()))
+        return {word: len(word) for word in list(words)[: self.WORDS_MAX]}
+
+
+UNICODE, LEGACY = UnicodeAnalyzer(), LegacyAnalyzer()
+
+
+def analyzer_for(format_in_force: int) -> Analyzer:
+    """Return the analyzer of a swarm. Before format 11, robots do not ask each other."""
+    return LEGACY if format_in_force in LEGACY_FORMATS else UNICODE
+
+
+def _runs(text: str) -> list[str]:
+    """Return the folded words of a text, and its stretches of scripts without spaces."""
+    folded = unicodedata.normalize('NFC', ''.join(map(_folded, text)))
+    return [run for run in _RUN.findall(folded) if run.strip('_')]
+
+
+@lru_cache(maxsize=8192)
+def _folded(character: str) -> str:
+    """Return a character in lower case and without accents; a space if it separates words."""
+    # Symbols are not expanded, or a trademark sign would add `tm` to its word.
+    if _is_in_word(character):
+        character = unicodedata.normalize('NFKD', character).casefold()
+    # Turkish has a dotless i, whose capital is I.
+    plain = _OPTIONAL.sub('', character).replace('\u0131', 'i')
+    return ''.join(each if _is_in_word(each) else ' ' for each in plain)
+
+
+def _is_in_word(character: str) -> bool:
+    return character == '_' or unicodedata.category(character)[0] in 'LMN'
+
+
+def _phrase(run: str) -> str:
+    return ' '.join(_CHARACTER.findall(run)) or run
+
+
+def _weight(word: str) -> int:
+    length = len(word.replace(' ', ''))
+    return max(length, IDENTIFIER_WEIGHT) if _IDENTIFIER.search(word) else length

@@ -16,6 +16,7 @@ from swarm_consensus.protocols.recall import Query, Sketch
 from swarm_consensus.protocols.recall.messages import SketchAck, SketchNotification, SketchRenewal
 from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.sketch_exchange import LIFETIME, RENEWAL, SketchExchange
+from swarm_consensus.protocols.recall.words import UNICODE
 
 WORDS = 'box boxes Tür tur skies sky running red_box object_17 17 café CAFE 箱子里 ___ of'.split()
 SKETCH = Sketch(b'\1', 0, True)
@@ -26,7 +27,7 @@ def opened(**rules: KindRules) -> closing[MemoryStore]:
 
 
 def knows(sketch: Sketch, query: Query) -> bool:
-    return may_know(sketch, query, dict(word_stems(query.text)))
+    return may_know(sketch, query, dict(word_stems(query.text)), UNICODE)
 
 
 def test_a_sketch_hides_nothing_and_rules_out_most_of_the_rest() -> None:
