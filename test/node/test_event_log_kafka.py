@@ -121,7 +121,9 @@ def test_each_record_reaches_kafka_once(processes, tmp_path, capfd):
     settings.write_text('# small\nmessage.max.bytes = 1000\n')
     append('orders', [bytes(2_000)])
     code, text = export('site', '--kafka-config', str(settings))
-    assert code == 1 and 'records 1 to 1 are not confirmed' in text and 'too large' in text
+    assert code == 1 and 'record 1 of orders (2,000 bytes)' in text and 'too large' in text
+    code, text = export('site', '--kafka-config', str(settings), '--skip-refused')
+    assert code == 0 and text.startswith('0 records') and 'It is skipped' in text
     assert export('site')[1].startswith('1 records')
 
 
