@@ -9,7 +9,6 @@ import time
 from typing import Any
 
 from rclpy.node import Node
-from rclpy.qos import QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.client.errors import RecordsGoneError
 from swarm_consensus.client.event_log import AsyncioEventLog
@@ -19,8 +18,11 @@ from swarm_consensus.event_log.mcap_file import McapFile
 from swarm_consensus.nodes.dds_writes import retrying
 from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.nodes.executor import make_context
+from swarm_consensus.nodes.offered_qos import playback_qos
 from swarm_consensus.nodes.participant import destroy_last_node
-from swarm_consensus.protocols.event_log.records import Reason
+from swarm_consensus.protocols.event_log.records import Reason, Record
+from swarm_consensus.protocols.json_text import valid_json
+from swarm_consensus.protocols.values import replace
 
 # How long to wait for somebody who listens.
 MATCH_S = 2.0
@@ -51,10 +53,15 @@ async def export(
             for gone in page.missing:
                 if gone.reason is not Reason.COMPACTED:
                     warn(str(RecordsGoneError(stream, gone)))
-            file.write(page.records)
+            file.write([_exported(record) for record in page.records])
             if page.next >= end:
                 return file.count
             page = await log._raw(stream, offset=page.next)
+
+
+def _exported(record: Record) -> Record:
+    is_json = record.channel.encoding == 'json'
+    return replace(record, data=valid_json(record.data)) if is_json else record
 
 
 async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> int:
@@ -69,13 +76,13 @@ async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> i
         raise ValueError(f'speed is {speed}, give 0 or more')
     context = make_context()
     node = Node('swarm_log', context=context, enable_rosout=False, start_parameter_services=False)
-    publishers: dict[tuple[str, str], Any] = {}
+    publishers: dict[tuple[str, str, str], Any] = {}
     begun_s, first_ns, count = time.monotonic(), 0, 0
     try:
         async for record in records:
             if record.encoding != 'cdr':
                 raise ValueError(f'record {record.offset} is no ROS message, and cannot be played')
-            place = (topic or record.topic, record.type)
+            place = (topic or record.topic, record.type, record.qos)
             publisher = publishers.get(place)
             if publisher is None:
                 publisher = publishers[place] = await _publisher(node, *place)
@@ -95,9 +102,8 @@ async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> i
     return count
 
 
-async def _publisher(node: Node, topic: str, kind: str) -> Any:
-    qos = QoSProfile(depth=1_000, reliability=ReliabilityPolicy.RELIABLE)
-    publisher = node.create_publisher(message_type(kind), topic, qos)
+async def _publisher(node: Node, topic: str, kind: str, qos: str) -> Any:
+    publisher = node.create_publisher(message_type(kind), topic, playback_qos(qos))
     until_s = time.monotonic() + MATCH_S
     while not publisher.get_subscription_count() and time.monotonic() < until_s:
         await asyncio.sleep(LOOK_S)

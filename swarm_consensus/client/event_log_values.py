@@ -29,6 +29,7 @@ class LogRecord:
     :param topic: from which it was captured, or under which tools show it.
     :param encoding: 'cdr' for ROS messages, 'json', or '' for plain bytes.
     :param type: of ROS messages, as 'std_msgs/msg/String'.
+    :param qos: of the topic's publishers, as rosbag2's `offered_qos_profiles`; '': unknown.
     """
 
     offset: int
@@ -39,6 +40,7 @@ class LogRecord:
     topic: str
     encoding: str
     type: str
+    qos: str = ''
 
     @property
     def value(self) -> Any:
@@ -141,7 +143,7 @@ def record_from(record: Record) -> LogRecord:
     channel = record.channel
     return LogRecord(
         *(record.offset, record.time_ns, record.published_ns, record.data, record.key),
-        *(channel.topic, channel.encoding, channel.schema_name),
+        *(channel.topic, channel.encoding, channel.schema_name, channel.qos),
     )
 
 

@@ -220,7 +220,9 @@ class Stream(StreamReader):
         contents = self._contents_of(active)
         numbers = {channel: number for number, channel in contents.channels.items()}
         new = [each for each in dict.fromkeys([x.channel for x in records]) if each not in numbers]
-        numbers.update({channel: len(numbers) + 1 + place for place, channel in enumerate(new)})
+        # Not the count: after a rollback and an update, a channel can have two numbers.
+        unused = max(contents.channels, default=0) + 1
+        numbers.update({channel: unused + place for place, channel in enumerate(new)})
         at = contents.end
         data = chunks.encode(records, at, self._epoch, numbers, new, runs, span)
         self._put(active, at, data + END)

@@ -8,6 +8,7 @@ view_nodes draw of the swarm is recorded as well.
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 import threading
 import time
@@ -31,8 +32,10 @@ from swarm_consensus.live.graph import (
 )
 from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.nodes.executor import make_context, make_executor
+from swarm_consensus.nodes.offered_qos import qos_text
 from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.nodes.serialized import frame_from_serialized
+from swarm_consensus.protocols.event_log.mcap import QOS_KEY
 from swarm_consensus.recording.growing_file import GrowingFile
 from swarm_consensus.runtime.events import FrameArrived
 
@@ -75,11 +78,12 @@ class Bag:
         self._count = 0
         self.kept = 0
 
-    def write(self, topic: str, kind: str, data: bytes, time_ns: int) -> None:
+    def write(self, topic: str, kind: str, data: bytes, time_ns: int, qos: str = '') -> None:
         """
         Append a message.
 
         :param data: serialized, CDR.
+        :param qos: `qos_text` of the publishers; that of a topic's first message is kept.
         """
         channel = self._channels.get(topic)
         if channel is None:
@@ -88,7 +92,7 @@ class Bag:
                     kind, 'ros2msg', definition(kind).encode()
                 )
             channel = self._channels[topic] = self._writer.register_channel(
-                topic, 'cdr', self._schemas[kind]
+                topic, 'cdr', self._schemas[kind], {QOS_KEY: qos} if qos else {}
             )
         self._count += 1
         self._writer.add_message(channel, time_ns, data, time_ns)
@@ -138,10 +142,14 @@ def record(
     )
     subscribed: set[str] = set()
 
+    @cache
+    def offered(topic: str) -> str:
+        return qos_text(each.qos_profile for each in node.get_publishers_info_by_topic(topic))
+
     def receive(topic: str, kind: str) -> Callable[[bytes], None]:
         def take(data: bytes) -> None:
             now_ns = time.time_ns()
-            bag.write(topic, kind, data, now_ns)
+            bag.write(topic, kind, data, now_ns, offered(topic))
             if kind == FRAME:
                 frame = frame_from_serialized(data)
                 if isinstance(frame, FrameArrived):

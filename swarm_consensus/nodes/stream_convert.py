@@ -8,6 +8,7 @@ from itertools import accumulate
 
 from swarm_consensus.msg import MissingRecords, StreamChannel
 from swarm_consensus.nodes.definitions import definition
+from swarm_consensus.protocols.event_log.mcap import join_qos, split_qos
 from swarm_consensus.protocols.event_log.records import (
     Append,
     Channel,
@@ -47,7 +48,7 @@ def append_from_request(request: AppendRecords.Request) -> Append:
     return Append(tuple(records), request.producer, request.number)
 
 
-def channel_of(topic: str, encoding: str, kind: str) -> Channel:
+def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
     """
     Return what records are.
 
@@ -56,7 +57,7 @@ def channel_of(topic: str, encoding: str, kind: str) -> Channel:
     if encoding != 'cdr':
         return Channel(topic, encoding, kind)
     try:
-        return Channel(topic, encoding, kind, 'ros2msg', definition(kind).encode())
+        return Channel(topic, encoding, kind, 'ros2msg', definition(kind).encode(), qos)
     except OSError as error:
         raise ValueError(
             f"'{kind}' is no type of messages that this robot knows: {error}"
@@ -82,7 +83,7 @@ def fill_read_response(response: ReadRecords.Response, page: Page) -> None:
             topic=channel.topic,
             encoding=channel.encoding,
             type=channel.schema_name,
-            definition=channel.schema.decode(errors='replace'),
+            definition=join_qos(channel).decode(errors='replace'),
         )
         for channel in channels
     ]
@@ -100,7 +101,8 @@ def page_from_response(response: ReadRecords.Response) -> Page:
     """
     channels = [
         Channel(
-            x.topic, x.encoding, x.type, 'ros2msg' if x.definition else '', x.definition.encode()
+            *(x.topic, x.encoding, x.type, 'ros2msg' if x.definition else ''),
+            *split_qos(x.definition.encode()),
         )
         for x in response.kinds
     ]

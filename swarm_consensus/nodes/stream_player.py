@@ -9,15 +9,15 @@ import time
 from typing import Any
 
 from rclpy.node import Node
-from rclpy.qos import QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.event_log.worker import Refusal, StreamWorker
 from swarm_consensus.nodes.definitions import message_type
-from swarm_consensus.protocols.event_log.records import Page, Reason, Record
+from swarm_consensus.nodes.offered_qos import playback_qos
+from swarm_consensus.protocols.event_log.records import Channel, Page, Reason, Record
 from swarm_consensus.storage.turns import started
 
-DEPTH = 1_000
+PAGE = 1_000
 # How often it looks for a subscriber, how long a read waits, and the pause after a refusal.
 LOOK_S, WAIT_S, RETRY_S = 0.1, 60.0, 2.0
 
@@ -76,7 +76,7 @@ class Player:
     def _records(self) -> Iterator[Record]:
         offset = None
         while not self._closed.is_set():
-            self._worker.read(self._stream, _begin(offset), DEPTH, self._answers.put, WAIT_S)
+            self._worker.read(self._stream, _begin(offset), PAGE, self._answers.put, WAIT_S)
             answer = self._answers.get()
             if isinstance(answer, Refusal):
                 self._warn(answer.reason)
@@ -96,16 +96,22 @@ class Player:
             return False
         if self._publisher is None:
             try:
-                message = message_type(kind)
+                message, qos = message_type(kind), playback_qos(self._newest_qos(record.channel))
             except ValueError as error:
                 self._warn(str(error))
                 return False
-            qos = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)
             self._publisher = self._node.create_publisher(message, self._topic, qos)
             self._type = kind
         if kind != self._type:
             self._warn(f'messages of {kind} are left out: the topic is of {self._type}')
         return kind == self._type
+
+    def _newest_qos(self, first: Channel) -> str:
+        """Return the QoS of the newest record: the oldest may be from a release that kept none."""
+        self._worker.read(self._stream, _newest, 1, self._answers.put, 0.0)
+        answer = self._answers.get()
+        newest = answer.records if isinstance(answer, Page) else ()
+        return next((each.channel.qos for each in newest), '') or first.qos
 
     def _warn(self, text: str) -> None:
         if text not in self._warned:
@@ -115,3 +121,7 @@ class Player:
 
 def _begin(offset: int | None) -> Callable[[Stream], int]:
     return lambda stream: stream.start if offset is None else offset
+
+
+def _newest(stream: Stream) -> int:
+    return max(stream.start, stream.end - 1)

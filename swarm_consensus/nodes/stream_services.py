@@ -23,6 +23,7 @@ from swarm_consensus.composition.stream_parameters import stream_settings
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.offered_qos import qos_text
 from swarm_consensus.nodes.parking import YieldingFuture
 from swarm_consensus.nodes.runtime_requests import INACTIVE
 from swarm_consensus.nodes.stream_capture import POLL_S, Capture
@@ -74,6 +75,8 @@ class StreamServices(NodePart):
         self._topics: dict[str, list[str]] = {}
         for name, topic in self._resolved('topic').items():
             self._topics.setdefault(topic, []).append(name)
+        # The QoS of the node's own publishers, by topic.
+        self._qos: dict[str, str] = {}
         self._played = self._resolved('play')
         for name, topic in self._played.items():
             if topic in self._topics:
@@ -113,6 +116,11 @@ class StreamServices(NodePart):
 
     def begin(self, driver: Driver) -> None:
         """Begin to listen."""
+        self._qos = {
+            each.topic_name: qos_text([each.qos_profile])
+            for each in self._node.publishers
+            if each.topic_name in self._topics
+        }
         super().begin(driver)
         if self._audits:
             driver.put(AuditRequest())
@@ -142,7 +150,6 @@ class StreamServices(NodePart):
         while self._timers:
             self._node.destroy_timer(self._timers.pop())
         if self._capture is not None:
-            self._capture.poll()
             self._capture.destroy()
             self._capture = None
         self._look()
@@ -167,11 +174,13 @@ class StreamServices(NodePart):
 
     def _keep(self, topic: str, kind: type, message: Any) -> None:
         """Have a message written soon; in the thread that it came in."""
-        time_ns = time.time_ns()
-        self._hand_over(lambda store: store.keep_message(topic, kind, message, time_ns))
+        time_ns, qos = time.time_ns(), self._qos.get(topic, '')
+        self._hand_over(lambda store: store.keep_message(topic, kind, qos, message, time_ns))
 
-    def _keep_captured(self, topic: str, kind: type, messages: list[tuple[bytes, int]]) -> None:
-        self._hand_over(lambda store: store.keep_captured(topic, kind, messages))
+    def _keep_captured(
+        self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
+    ) -> None:
+        self._hand_over(lambda store: store.keep_captured(topic, kind, qos, messages))
 
     def _look(self) -> None:
         if self._capture is not None:

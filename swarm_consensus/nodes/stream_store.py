@@ -136,17 +136,19 @@ class StreamStore:
             while jobs:
                 jobs.popleft()(self)
 
-    def keep_message(self, topic: str, kind: type, message: Any, time_ns: int) -> None:
+    def keep_message(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> None:
         """Have a message written soon that the node has published."""
-        make = partial(self._append, topic, kind, message, time_ns)
+        make = partial(self._append, topic, kind, qos, message, time_ns)
         for stream in self._topics[topic]:
             self._worker.keep(stream, make)
 
-    def keep_captured(self, topic: str, kind: type, messages: list[tuple[bytes, int]]) -> None:
+    def keep_captured(
+        self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
+    ) -> None:
         """Have serialized messages of another node written soon, each with its time."""
 
         def make(some: list[tuple[bytes, int]]) -> Append:
-            channel = self._channel(topic, kind)
+            channel = self._channel(topic, kind, qos)
             return Append(tuple([NewRecord(data, channel, '', at_ns) for data, at_ns in some]))
 
         size = sum([len(data) for data, _ in messages])
@@ -171,11 +173,11 @@ class StreamStore:
         """Publish the messages of a stream on a topic, until `close`."""
         self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
 
-    def _append(self, topic: str, kind: type, message: Any, time_ns: int) -> Append:
+    def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> Append:
         """Return what is written of a message; in the thread of the streams."""
         producer, number = _number(message)
         data = message if isinstance(message, bytes) else serialize_message(message)
-        record = NewRecord(data, self._channel(topic, kind), published_ns=time_ns)
+        record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
         return Append((record,), producer, number)
 
     def append(self, request: AppendRecords.Request, done: Callable[[Fill], object]) -> None:
@@ -276,8 +278,8 @@ def _begin(request: ReadRecords.Request) -> Callable[[Stream], int] | None:
     }.get(request.begin)
 
 
-def _channel(topic: str, kind: type) -> Channel:
-    return channel_of(topic, 'cdr', type_name(kind))
+def _channel(topic: str, kind: type, qos: str) -> Channel:
+    return channel_of(topic, 'cdr', type_name(kind), qos)
 
 
 def _number(message: Any) -> tuple[str, int]:

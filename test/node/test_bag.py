@@ -71,6 +71,9 @@ def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_pa
     assert recorder.interrupt() == 0
     assert 'messages on' in recorder.output
     found = read(path)
+    with open(path, 'rb') as file:
+        notes = {x.topic: x.metadata for x in make_reader(file).get_summary().channels.values()}
+    assert 'transient_local' in notes['/robot_1/decision']['offered_qos_profiles']
     for robot in swarm.names:
         # Where beliefs of the others came late, the first of them says that nothing is decided yet.
         decisions = [

@@ -9,20 +9,25 @@ import time
 
 from mcap.reader import make_reader
 import pytest
+from rosbags.interfaces import QosDurability
+from rosbags.rosbag2 import Reader
 from std_msgs.msg import Bool, String
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
-from swarm_testing.swarm_probe import SwarmProbe
+from swarm_testing.swarm_probe import LATCHED, SwarmProbe
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.msg import Decision
+from swarm_consensus.nodes.definitions import definition
 
 # One swarm for all tests here: each has streams of its own, and the last ends one of the robots.
 PARAMETERS = {
-    'streams': ['orders', 'words', 'notes', 'lines', 'shared', 'song'],
+    'streams': ['orders', 'words', 'notes', 'lines', 'shared', 'song', 'maps'],
+    'stream.maps.topic': 'map',
+    'stream.maps.play': 'old_map',
     'stream.song.topic': 'sung',
     'stream.song.record_bytes_max': 100,
     'stream.song.play': 'echo',
@@ -83,6 +88,7 @@ def test_records_are_written_once_read_and_followed_and_outlive_the_robot(swarm,
             assert (await client.propose('animal', 'cat', timeout=WAIT_S)).choice == 'cat'
             (decision,) = await found(client, 'decisions', 1)
             assert isinstance(decision.value, Decision) and decision.value.choice == 'cat'
+            assert 'transient_local' in decision.qos
             publisher = probe.node.create_publisher(String, '/robot_1/words', 10)
             probe.wait_for(lambda: publisher.get_subscription_count() > 0)
             publisher.publish(String(data='hello'))
@@ -130,8 +136,9 @@ def test_the_command_line_does_what_it_says(swarm, probe, capfd, tmp_path):
     file = tmp_path / 'notes.mcap'
     assert log('export', 'notes', str(file)) == (0, f'2 records in {file}\n', '')
     with file.open('rb') as opened:
-        messages = [message.data for _, _, message in make_reader(opened).iter_messages()]
-    assert messages == [b'first', b'second']
+        messages = list(make_reader(opened).iter_messages())
+    assert [message.data for _, _, message in messages] == [b'first', b'second']
+    assert all(schema is not None for schema, _, _ in messages)
     code, _, error = log('export', 'notes', str(file))
     assert (code, error) == (1, f'{file}: File exists\n')
     assert log('read', 'nothing')[0] == 1
@@ -150,6 +157,28 @@ def test_the_command_line_does_what_it_says(swarm, probe, capfd, tmp_path):
     assert log('play', 'lines', '--topic', '/played') == (0, '1 messages\n', '')
     probe.wait_for(lambda: bool(heard))
     assert heard == [String(data='again')]
+
+
+def test_a_latched_topic_is_latched_in_files_and_in_playback(swarm, probe, tmp_path):
+    probe.node.create_publisher(String, '/robot_1/map', LATCHED).publish(String(data='hall'))
+
+    async def captured() -> None:
+        async with SwarmClient.connect('robot_1') as client:
+            await found(client, 'maps', 1)
+
+    asyncio.run(captured())
+    # A latched subscription does not match a volatile publisher.
+    by_robot = probe.collect(String, '/robot_1/old_map', LATCHED)
+    by_command = probe.collect(String, '/played_map', LATCHED)
+    robot, file = ('--robot', 'robot_1', '--timeout', str(WAIT_S)), tmp_path / 'maps.mcap'
+    assert main(['log', 'play', 'maps', '--topic', '/played_map', *robot]) == 0
+    probe.wait_for(lambda: by_robot == by_command == [String(data='hall')])
+    assert main(['log', 'export', 'maps', str(file), *robot]) == 0
+    with Reader(file) as bag:
+        (connection,) = bag.connections
+        (qos,) = connection.ext.offered_qos_profiles
+        assert qos.durability is QosDurability.TRANSIENT_LOCAL
+        assert connection.msgdef.data.endswith(definition('std_msgs/msg/String'))
 
 
 def test_a_stream_is_played_to_who_subscribes_later_and_then_what_is_new(swarm, probe):

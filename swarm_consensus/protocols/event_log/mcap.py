@@ -15,6 +15,11 @@ import zlib
 from swarm_consensus.protocols.event_log.records import Channel
 
 MAGIC = b'\x89MCAP0\r\n'
+# In the metadata of a channel.
+QOS_KEY = 'offered_qos_profiles'
+_QOS_COMMENT = f'# {QOS_KEY}: '.encode()
+# Foxglove accepts only this kind of schema for JSON.
+_ANY_JSON = ('jsonschema', b'{"type": "object", "properties": {}}')
 
 
 class Opcode(IntEnum):
@@ -82,19 +87,44 @@ def metadata_index(data: bytes) -> bytes:
     return record(Opcode.METADATA_INDEX, place + text(name.text()))
 
 
+def join_qos(channel: Channel) -> bytes:
+    """
+    Return the schema of a channel, with its QoS as a comment in the first line.
+
+    Release 0.2.0 drops the metadata of a channel, and its message StreamChannel has no field for
+    it. Both keep the comment.
+    """
+    comment = _QOS_COMMENT + channel.qos.encode() + b'\n' if channel.qos else b''
+    return comment + channel.schema
+
+
+def split_qos(data: bytes) -> tuple[bytes, str]:
+    """Return the schema and the QoS in the result of `join_qos`."""
+    if not data.startswith(_QOS_COMMENT):
+        return data, ''
+    qos, _, rest = data.removeprefix(_QOS_COMMENT).partition(b'\n')
+    return rest, qos.decode()
+
+
 def schema(number: int, channel: Channel) -> bytes:
-    """Return the schema of a channel, under the number of the channel; b'': it has none."""
-    if not channel.schema_name:
-        return b''
-    content = struct.pack('<H', number) + text(channel.schema_name) + text(channel.schema_encoding)
-    return record(Opcode.SCHEMA, content + _LENGTH.pack(len(channel.schema)) + channel.schema)
+    """
+    Return the schema of a channel, under the number of the channel.
+
+    rosbag2 cannot open a file with a channel that has no schema. So a channel without a type gets
+    one without a name, which every release of this package reads as no type.
+    """
+    encoding, data = channel.schema_encoding, join_qos(channel)
+    if channel.encoding == 'json' and not channel.schema_name:
+        encoding, data = _ANY_JSON
+    content = struct.pack('<H', number) + text(channel.schema_name) + text(encoding)
+    return record(Opcode.SCHEMA, content + _LENGTH.pack(len(data)) + data)
 
 
 def channel(number: int, described: Channel) -> bytes:
     """Return the description of a channel."""
-    numbers = _DEFINITION.pack(number, number if described.schema_name else 0)
     texts = text(described.topic) + text(described.encoding)
-    return record(Opcode.CHANNEL, numbers + texts + _texts({}))
+    notes = _texts({QOS_KEY: described.qos} if described.qos else {})
+    return record(Opcode.CHANNEL, _DEFINITION.pack(number, number) + texts + notes)
 
 
 class Definitions:
@@ -105,7 +135,7 @@ class Definitions:
     """
 
     def __init__(self) -> None:
-        self._schemas: dict[int, tuple[str, str, bytes]] = {}
+        self._schemas: dict[int, tuple[str, str, bytes, str]] = {}
         self.channels: dict[int, Channel] = {}
 
     def read(self, data: bytes, at: int, end: int) -> int:
@@ -117,9 +147,11 @@ class Definitions:
             number = fields.number(2)
             if opcode == Opcode.SCHEMA:
                 name, encoding = fields.text(), fields.text()
-                self._schemas[number] = (name, encoding, fields.bytes(fields.number(4)))
+                content = fields.bytes(fields.number(4))
+                if name:
+                    self._schemas[number] = (name, encoding, *split_qos(content))
             else:
-                found = self._schemas.get(fields.number(2), ('', '', b''))
+                found = self._schemas.get(fields.number(2), ('', '', b'', ''))
                 self.channels[number] = Channel(fields.text(), fields.text(), *found)
             at += size
         return at

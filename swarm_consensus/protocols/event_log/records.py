@@ -20,6 +20,7 @@ class Channel:
     :param encoding: 'cdr' for serialized ROS messages, 'json', or '' for plain bytes.
     :param schema_name: type of the messages, as 'std_msgs/msg/String'; '': none is known.
     :param schema_encoding: what `schema` is written in, as 'ros2msg'.
+    :param qos: of the topic's publishers, as rosbag2's `offered_qos_profiles`; '': unknown.
     """
 
     topic: str
@@ -27,6 +28,7 @@ class Channel:
     schema_name: str = ''
     schema_encoding: str = ''
     schema: bytes = b''
+    qos: str = ''
 
 
 @value

@@ -257,7 +257,7 @@ def index(data: bytes, contents: Contents) -> bytes:
         indexes.append(mcap.record(Opcode.CHUNK_INDEX, b''.join([head, *places, rest])))
     channels = contents.channels
     statistics = _STATISTICS.pack(
-        *(counts.total(), sum([bool(each.schema_name) for each in channels.values()])),
+        *(counts.total(), len(channels)),
         *(len(channels), 0, 1, len(indexes), earliest_ns, contents.newest_ns),
         len(counts) * _COUNT.size,
     ) + _joined(_COUNT.pack(*each) for each in sorted(counts.items()))

@@ -36,8 +36,8 @@ NOTES = Channel('/notes', 'json')
 COUNT = 40
 
 
-def opened(files: FragileFolder | Folder, compacted: bool) -> Stream:
-    return Stream(files, 'notes', StreamSettings(bytes_max=24_000, compacted=compacted))
+def opened(files: FragileFolder | Folder, compacted: bool, bytes_max: int = 24_000) -> Stream:
+    return Stream(files, 'notes', StreamSettings(bytes_max=bytes_max, compacted=compacted))
 
 
 def data_of(number: int) -> bytes:
@@ -166,7 +166,8 @@ def test_damage_anywhere_is_said_and_the_rest_is_served() -> None:
     for name, data in disk.files.items():
         for at in range(0, len(data), 53):
             again = damaged(disk.files, name, at)
-            stream = opened(again, False)
+            # With room for one more record, so that none expires.
+            stream = opened(again, False, bytes_max=26_000)
             served, gone = readable(stream)
             assert served | gone == everything and not served & gone, f'{name} at {at}'
             # One write is one chunk, and only that is lost.

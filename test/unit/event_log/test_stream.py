@@ -30,7 +30,7 @@ from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 SECOND = 1_000_000_000
 NOTES = Channel('/notes', 'json')
-WORDS = Channel('/words', 'cdr', 'std_msgs/msg/String', 'ros2msg', b'string data')
+WORDS = Channel('/words', 'cdr', 'std_msgs/msg/String', 'ros2msg', b'string data', '[{}]')
 
 
 @pytest.fixture
@@ -203,7 +203,10 @@ def test_tools_of_mcap_read_it_while_it_grows_and_when_it_is_closed(disk: Fragil
         summary = reader.get_summary()
         notes = [json.loads(m.data) for _, channel, m in found if channel.topic == '/notes']
         assert notes == [{'n': 1}, {'n': 2}]
-        schema, _, message = next(each for each in found if each[1].topic == '/words')
+        # rosbag2 cannot open a file with a channel that has no schema.
+        assert {schema and schema.encoding for schema, _, _ in found} == {'jsonschema', 'ros2msg'}
+        schema, channel, message = next(each for each in found if each[1].topic == '/words')
+        assert channel.metadata == {'offered_qos_profiles': WORDS.qos}
         assert schema is not None and schema.name == 'std_msgs/msg/String'
         assert (message.data, message.publish_time) == (word.data, 7)
         if closed:
@@ -211,3 +214,14 @@ def test_tools_of_mcap_read_it_while_it_grows_and_when_it_is_closed(disk: Fragil
             assert summary.statistics.message_count == 3 and len(summary.chunk_indexes) == 2
             assert len(list(reader.iter_messages(topics=['/words']))) == 1
             assert next(reader.iter_metadata()).metadata['stream'] == 'notes'
+
+
+def test_a_new_channel_gets_an_unused_number_beside_duplicates(disk: FragileFolder) -> None:
+    # Release 0.2.0 reads the placeholder schema as another channel, and so defines NOTES again.
+    placeholder = Channel('/notes', 'json', '', 'jsonschema', b'{}')
+    for channels in ((placeholder, NOTES), (WORDS,)):
+        stream = Stream(disk, 'notes', StreamSettings())
+        stream.append([Append(tuple(NewRecord(b'{}', each) for each in channels))], SECOND)
+        stream.close()
+    records = Stream(disk, 'notes', StreamSettings()).read(0).records
+    assert [each.channel for each in records] == [NOTES, NOTES, WORDS]
