@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from swarm_consensus.agents.answers import quoted
+from swarm_consensus.agents.texts import quoted
 from swarm_consensus.composition.problems import did_you_mean
 
 
