@@ -16,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client.event_log_values import LogPage, LogRecord
 from swarm_consensus.client.kafka_export import KafkaExport
-from swarm_consensus.client.kafka_topic import KafkaExportError, KafkaTopic
+from swarm_consensus.client.kafka_topic import KafkaExportError, KafkaTopic, RecordRefusedError
 from swarm_consensus.decision.types import Status
 
 TIME_MS = 1_700_000_000_000
@@ -120,6 +120,19 @@ def test_a_record_that_the_broker_refuses_is_named_and_can_be_skipped(broker, co
     count, (warning,) = export(broker, records, skip=True)
     assert count == 1 and 'record 2 of s' in warning
     assert broker.values() == [b'0', b'1', b'3']
+
+
+def test_a_refusal_is_recognized_while_later_records_are_still_being_sent(broker):
+    broker.answer(KafkaError.MSG_SIZE_TOO_LARGE)
+    with closing(KafkaTopic(broker.settings, 't', 'r/s', WAIT_S)) as topic:
+
+        def encode(each):
+            # Waits for the broker's answer to the previous record.
+            topic._producer.flush(WAIT_S)
+            return each.data
+
+        with pytest.raises(RecordRefusedError, match='too large'):
+            topic.write([record(0, b'a'), record(1, b'b')], encode)
 
 
 def test_an_error_that_is_not_caused_by_the_record_skips_nothing(broker):
