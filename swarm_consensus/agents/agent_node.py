@@ -174,8 +174,8 @@ class AgentNode(ManagedNode):
         if values['model']:
             fields = {'model': values['model']} | fields
         endpoint = Endpoint(url, key, values['timeout'])
-        judge = Judge(question, values['asks'], fields, endpoint.post)
-        self._learner = CalibratedJudge(judge, len(self._labels), known)
+        self._model = Judge(question, values['asks'], fields, endpoint.post)
+        self._learner = CalibratedJudge(self._model, len(self._labels), known)
         self._examples = len(known)
         return endpoint
 
@@ -287,6 +287,7 @@ class AgentNode(ManagedNode):
             values=[
                 KeyValue(key='examples', value=str(self._examples)),
                 KeyValue(key='examples_right', value=str(learner.right)),
+                KeyValue(key='unsupported_parameters', value=', '.join(self._model.unsupported)),
             ],
         )
         array_message = DiagnosticArray(status=[status])

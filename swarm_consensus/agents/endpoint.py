@@ -8,22 +8,28 @@ here has the key in it.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from http.client import HTTPConnection, HTTPException, HTTPSConnection
+from email.utils import mktime_tz, parsedate_tz
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 import os
 from pathlib import Path
 import socket
 import threading
+import time
 from urllib.parse import urlsplit
 
 import msgspec
 
-from swarm_consensus.agents.judge import EndpointError
+from swarm_consensus.agents.judge import OPTIONAL_PARAMETERS, EndpointError
 from swarm_consensus.agents.replies import shown
 
 CONNECT_S = 5.0
 ANSWER_BYTES_MAX = 4_000_000
-# It does not take the request, whatever is in it.
-REFUSED = (400, 422)
+INVALID_REQUEST = (400, 422)
+FORBIDDEN = 403
+# Retries of one request after a Retry-After header.
+RETRIES_MAX = 2
+# A wrong Retry-After header must not silence the judge until its restart.
+RETRY_AFTER_MAX_S = 3600.0
 CLOSED = 'the node has stopped'
 
 
@@ -58,7 +64,7 @@ class Endpoint:
 
     :param url: http or https.
     :param key: sent as a bearer token; '': none.
-    :param timeout_s: for one request and its answer.
+    :param timeout_s: for one request and its answer; also the longest wait for a retry.
     """
 
     def __init__(self, url: str, key: str, timeout_s: float) -> None:
@@ -73,28 +79,57 @@ class Endpoint:
         self._timeout_s = timeout_s
         self._lock = threading.Lock()
         self._socket: socket.socket | None = None
-        self._closed = False
+        self._closed = threading.Event()
         self._expired = False
         self._number = 0
+        # The end of the pause that Retry-After has asked for, and the error that came with it.
+        self._retry_at_s, self._refusal = 0.0, ''
 
     def open(self) -> None:
         """Take requests again."""
         with self._lock:
-            self._closed = False
+            self._closed.clear()
 
     def close(self) -> None:
         """End the request under way, and take none; from any thread."""
         with self._lock:
-            self._closed = True
+            self._closed.set()
             self._hang_up()
 
     def post(self, body: bytes) -> bytes:
         """
         Send a request, and return the body of the answer.
 
+        Nothing is sent before the time that a Retry-After header has named.
+
         :param body: JSON.
         :raises EndpointError: there is none.
         """
+        deadline_s = time.monotonic() + self._timeout_s
+        for _ in range(1 + RETRIES_MAX):
+            wait_s = self._retry_at_s - time.monotonic()
+            if self._retry_at_s > deadline_s:
+                raise EndpointError(f'{self._refusal}; it asks to wait for {wait_s:.0f} s')
+            if self._closed.wait(max(0.0, wait_s)):
+                raise EndpointError(CLOSED)
+            response, answer = self._request(body)
+            if response.status == 200:
+                if len(answer) > ANSWER_BYTES_MAX:
+                    raise EndpointError(
+                        f'{self.name} answers with more than {ANSWER_BYTES_MAX} bytes'
+                    )
+                return answer
+            message = self._error_message(answer)
+            self._refusal = f'{self.name} refuses: {response.status} {shown(message)}'
+            refused = _suspects(response.status, message)
+            pause_s = _retry_after_s(response)
+            if refused or pause_s is None:
+                raise EndpointError(self._refusal, refused=refused)
+            self._retry_at_s = time.monotonic() + min(pause_s, RETRY_AFTER_MAX_S)
+        raise EndpointError(self._refusal)
+
+    def _request(self, body: bytes) -> tuple[HTTPResponse, bytes]:
+        """Send a request once, within the timeout; return the response and its body."""
         with self._lock:
             self._expired = False
             self._number += 1
@@ -103,7 +138,7 @@ class Endpoint:
         alarm.start()
         connection = self._kind(self._host, self._port, timeout=min(CONNECT_S, self._timeout_s))
         try:
-            status, answer = self._exchange(connection, body)
+            response, answer = self._exchange(connection, body)
         except (OSError, HTTPException) as error:
             raise self._failure(error) from None
         finally:
@@ -111,21 +146,15 @@ class Endpoint:
             with self._lock:
                 self._socket = None
             connection.close()
-        if self._closed or self._expired:
+        if self._closed.is_set() or self._expired:
             # What came before the end may look whole.
             raise self._failure(TimeoutError())
-        if status != 200:
-            raise EndpointError(
-                f'{self.name} refuses: {status} {self._said(answer)}', refused=status in REFUSED
-            )
-        if len(answer) > ANSWER_BYTES_MAX:
-            raise EndpointError(f'{self.name} answers with more than {ANSWER_BYTES_MAX} bytes')
-        return answer
+        return response, answer
 
-    def _exchange(self, connection: HTTPConnection, body: bytes) -> tuple[int, bytes]:
+    def _exchange(self, connection: HTTPConnection, body: bytes) -> tuple[HTTPResponse, bytes]:
         connection.connect()
         with self._lock:
-            if self._closed or self._expired:
+            if self._closed.is_set() or self._expired:
                 raise TimeoutError
             self._socket = connection.sock
         connection.sock.settimeout(self._timeout_s)
@@ -134,7 +163,7 @@ class Endpoint:
             headers['Authorization'] = f'Bearer {self._key}'
         connection.request('POST', self._path, body, headers)
         response = connection.getresponse()
-        return response.status, response.read(ANSWER_BYTES_MAX + 1)
+        return response, response.read(ANSWER_BYTES_MAX + 1)
 
     def _expire(self, number: int) -> None:
         with self._lock:
@@ -154,7 +183,7 @@ class Endpoint:
             self._socket = None  # it has ended by itself
 
     def _failure(self, error: Exception) -> EndpointError:
-        if self._closed:
+        if self._closed.is_set():
             return EndpointError(CLOSED)
         if self._expired or isinstance(error, TimeoutError):
             return EndpointError(f'{self.name} does not answer within {self._timeout_s:g} s')
@@ -163,11 +192,41 @@ class Endpoint:
         why = getattr(error, 'strerror', None) or type(error).__name__
         return EndpointError(f'{self.name} cannot be reached: {why}')
 
-    def _said(self, answer: bytes) -> str:
+    def _error_message(self, answer: bytes) -> bytes:
         """Return what an endpoint says of an error, without the key."""
         try:
             said = msgspec.json.decode(answer)['error']
             text = str(said['message'] if isinstance(said, dict) else said).encode()
         except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError, KeyError, TypeError):
             text = answer
-        return shown(text.replace(self._key.encode(), b'***') if self._key else text)
+        return text.replace(self._key.encode(), b'***') if self._key else text
+
+
+def _suspects(status: int, message: bytes) -> list[str]:
+    """Return the optional parameters that may have caused an error, the most likely first."""
+    named = [name for name in OPTIONAL_PARAMETERS if name.encode() in message.lower()]
+    if status in INVALID_REQUEST:
+        # Some endpoints refuse log-probabilities without naming them.
+        return named if 'logprobs' in named else [*named, 'logprobs']
+    return named if status == FORBIDDEN else []
+
+
+def _retry_after_s(response: HTTPResponse) -> float | None:
+    """Return the pause that a response asks for (RFC 9110, 10.2.3); None: no valid header."""
+    header = response.getheader('Retry-After', '').strip()
+    if header.replace('.', '', 1).isdecimal():
+        return float(header)
+    until_s = _http_date_s(header)
+    if until_s is None:
+        return None
+    # Prefer the clock of the server, since that of a robot may be wrong.
+    return until_s - (_http_date_s(response.getheader('Date', '')) or time.time())
+
+
+def _http_date_s(text: str) -> float | None:
+    """Return an HTTP date in seconds since the epoch; None: it is invalid."""
+    try:
+        date = parsedate_tz(text)
+        return None if date is None else float(mktime_tz(date))
+    except (ValueError, OverflowError):
+        return None

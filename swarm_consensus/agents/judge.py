@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 import json
 from typing import Any
 
@@ -13,16 +13,18 @@ from swarm_consensus.agents.question import Case, Question
 from swarm_consensus.agents.replies import AnswerError, read_shares
 
 Floats = NDArray[np.float64]
+# Request parameters that some endpoints refuse, and that a judge can do without.
+OPTIONAL_PARAMETERS = ('logprobs', 'max_tokens', 'temperature')
 
 
 class EndpointError(Exception):
     """
     The endpoint gives no answer; the text says why.
 
-    :param refused: it does not take the request as it is.
+    :param refused: which of `OPTIONAL_PARAMETERS` may be the cause, the most likely first.
     """
 
-    def __init__(self, text: str, *, refused: bool = False) -> None:
+    def __init__(self, text: str, *, refused: Sequence[str] = ()) -> None:
         super().__init__(text)
         self.refused = refused
 
@@ -34,7 +36,7 @@ class Judge:
     :param asks: how often the model is asked for one judgement, >= 1.
     :param fields: of each request, in place of ours; None takes one out.
     :param post: sends the body of a request and returns that of the response; raises EndpointError.
-    :ivar graded: whether the endpoint takes requests for log-probabilities.
+    :ivar unsupported: the parameters that the endpoint has refused; requests avoid them.
     """
 
     def __init__(
@@ -49,7 +51,7 @@ class Judge:
         self._fields = fields
         self._post = post
         self._turn = 0
-        self.graded = True
+        self.unsupported: tuple[str, ...] = ()
 
     def judge(self, case: Case) -> Floats:
         """
@@ -79,17 +81,32 @@ class Judge:
         return np.asarray(total + (1.0 - total.sum()) / len(labels))
 
     def _ask(self, case: Case) -> bytes:
-        try:
-            return self._send(case, graded=self.graded)
-        except EndpointError as error:
-            if not (error.refused and self.graded):
-                raise
-            # Some take no request for log-probabilities.
-            answer = self._send(case, graded=False)
-            self.graded = False
-            return answer
+        """Send the request; after a refusal, send it again without the refused parameter."""
+        body = self._question.request(case, self._turn) | self._fields
+        body = {name: field for name, field in body.items() if field is not None}
+        if not body.get('logprobs'):
+            body.pop('top_logprobs', None)
+        avoided = self.unsupported
+        while True:
+            request = _without(body, avoided)
+            try:
+                answer = self._post(json.dumps(request).encode())
+            except EndpointError as error:
+                suspects = [name for name in error.refused if name in body and name not in avoided]
+                if not suspects:
+                    raise
+                avoided += (suspects[0],)
+            else:
+                # Only an answer shows that the parameters were the cause.
+                self.unsupported = avoided
+                return answer
 
-    def _send(self, case: Case, *, graded: bool) -> bytes:
-        body = self._question.request(case, self._turn, graded=graded) | self._fields
-        given = {name: field for name, field in body.items() if field is not None}
-        return self._post(json.dumps(given).encode())
+
+def _without(body: dict[str, Any], parameters: Sequence[str]) -> dict[str, Any]:
+    """Return a request without some parameters; the token limit moves to its newer name."""
+    request = {name: field for name, field in body.items() if name not in parameters}
+    if 'logprobs' in parameters:
+        request.pop('top_logprobs', None)
+    if 'max_tokens' in parameters:
+        request.setdefault('max_completion_tokens', body['max_tokens'])
+    return request

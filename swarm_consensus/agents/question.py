@@ -75,12 +75,8 @@ class Question:
         first = turn % len(self.labels)
         return self.labels[first:] + self.labels[:first]
 
-    def request(self, case: Case, turn: int, *, graded: bool) -> dict[str, Any]:
-        """
-        Return the body of a request for a chat completion.
-
-        :param graded: ask for log-probabilities as well.
-        """
+    def request(self, case: Case, turn: int) -> dict[str, Any]:
+        """Return the body of a request for a chat completion."""
         lines = []
         if case.notes:
             # In JSON no note can end its line, and pass for something else.
@@ -96,7 +92,7 @@ class Question:
                 {'type': 'image_url', 'image_url': {'url': url}},
                 {'type': 'text', 'text': text},
             ]
-        body: dict[str, Any] = {
+        return {
             'messages': [
                 {'role': 'system', 'content': SYSTEM.format(mark=self.marks[0])},
                 {'role': 'user', 'content': content},
@@ -104,5 +100,6 @@ class Question:
             'max_tokens': ANSWER_TOKENS,
             # What is chosen is then a sample of what the model believes.
             'temperature': 1.0,
+            'logprobs': True,
+            'top_logprobs': TOP_LOGPROBS,
         }
-        return body | ({'logprobs': True, 'top_logprobs': TOP_LOGPROBS} if graded else {})

@@ -16,8 +16,14 @@ from swarm_consensus.protocols.values import value
 
 # Of an answer, in errors.
 SHOWN_CHARACTERS_MAX = 100
+# With this probability on the marks, the first token decides, whatever text follows.
+DECISIVE_SHARE = 0.5
+# Below this, the marks are noise among the tokens of a model that meant to say something else.
+USABLE_SHARE = 0.1
 _WORD = re.compile(r'[^\W_]+')
 _AROUND = re.compile(r'[\W_]+')
+# Two marks are also English words: "A door is ...", "I cannot ...", "I'm sorry".
+_MARK_AS_WORD = re.compile(r"\W*([AI])[ '\u2019][a-z]")
 _OPENINGS = (['the', 'answer', 'is'], ['answer'])
 
 
@@ -28,13 +34,14 @@ class AnswerError(Exception):
 @value
 class _Candidate:
     token: str
-    logprob: float
+    # JSON has no -inf.
+    logprob: float | None
 
 
 @value
 class _Token:
     token: str
-    top_logprobs: tuple[_Candidate, ...] = ()
+    top_logprobs: tuple[_Candidate, ...] | None = None
 
 
 @value
@@ -45,6 +52,9 @@ class _Logprobs:
 @value
 class _Message:
     content: str | None = None
+    # Endpoints use either name for the text of a model that thinks first.
+    reasoning: object = None
+    reasoning_content: object = None
 
 
 @value
@@ -74,11 +84,18 @@ def read_shares(body: bytes, marks: str, options: Sequence[str]) -> list[float]:
     if not completion.choices:
         raise AnswerError('the endpoint gives no chat completion: there is no choice in it')
     choice = completion.choices[0]
-    text = (choice.message.content or '').rpartition('</think>')[2]
+    message = choice.message
+    _, thought, text = (message.content or '').rpartition('</think>')
+    tokens = (choice.logprobs and choice.logprobs.content) or ()
     index = _chosen(text, marks, options)
+    reasons = thought or message.reasoning or message.reasoning_content
+    prose = index is None and (word := _MARK_AS_WORD.match(text)) and word[1] in marks
+    if not (reasons or prose):
+        shares = _first_shares(tokens, marks)
+        if sum(shares) >= (USABLE_SHARE if index is None else DECISIVE_SHARE):
+            return shares
     if index is None:
         raise AnswerError(_why_none(text, marks, options, cut=choice.finish_reason == 'length'))
-    tokens = (choice.logprobs and choice.logprobs.content) or ()
     for token in reversed(tokens):
         if _bare(token.token) == marks[index] and token.top_logprobs:
             return _graded(token.top_logprobs, marks)
@@ -93,7 +110,27 @@ def shown(text: bytes) -> str:
     return repr(line[:SHOWN_CHARACTERS_MAX]) + (' ...' if cut else '')
 
 
+def _first_shares(tokens: Sequence[_Token], marks: str) -> list[float]:
+    """Return the probability of each mark as the first word; punctuation may precede it."""
+    best = [0.0] * len(marks)
+    for token in tokens:
+        best = max(best, _graded(token.top_logprobs or (), marks), key=sum)
+        if _bare(token.token):
+            break
+    return best
+
+
 def _chosen(text: str, marks: str, options: Sequence[str]) -> int | None:
+    """Return the option that a text names, alone or in a first line before an explanation."""
+    index = _named(text, marks, options)
+    if index is not None:
+        return index
+    first, *rest = (_named(line, marks, options) for line in text.strip().split('\n'))
+    # A model that repeats the list of options has chosen none.
+    return first if set(rest) <= {first, None} else None
+
+
+def _named(text: str, marks: str, options: Sequence[str]) -> int | None:
     """Return the option that a text names, and no other word with it."""
     words = _WORD.findall(text.casefold())
     for opening in _OPENINGS:
@@ -133,7 +170,7 @@ def _graded(candidates: Sequence[_Candidate], marks: str) -> list[float]:
     shares = dict.fromkeys(marks, 0.0)
     for candidate in candidates:
         mark = _bare(candidate.token)
-        if mark in shares and candidate.logprob <= 0.0:
+        if mark in shares and candidate.logprob is not None and candidate.logprob <= 0.0:
             shares[mark] += math.exp(candidate.logprob)
     total = sum(shares.values())
     return [share / max(total, 1.0) for share in shares.values()]

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 
-from diagnostic_msgs.msg import DiagnosticStatus
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from PIL import Image as Pillow
 import pytest
 from sensor_msgs.msg import Image
@@ -37,12 +37,14 @@ class Endpoint:
     Answers requests for chat completions.
 
     :ivar answer: what the model says: given the request, and the marks of the labels.
+    :ivar refused: a request with this parameter gets an error.
     """
 
     def __init__(self) -> None:
         self.requests: list[dict] = []
         self.keys: set[str | None] = set()
         self.answer: Callable[[dict, dict[str, str]], str] = lambda request, marks: marks['open']
+        self.refused = ''
         endpoint = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -50,6 +52,9 @@ class Endpoint:
                 request = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
                 endpoint.requests.append(request)
                 endpoint.keys.add(self.headers['Authorization'])
+                if endpoint.refused in request:
+                    self.send_error(400, f'Unsupported parameter: {endpoint.refused}')
+                    return
                 said = endpoint.answer(request, marks_in(request))
                 body = json.dumps({'choices': [{'message': {'content': said}}]}).encode()
                 self.send_response(200)
@@ -204,6 +209,24 @@ def test_a_model_that_sees_is_calibrated_by_examples(
     shares = [math.exp(each) for each in belief.log_likelihood]
     # Ten of ten are right: by the rule of succession that is 21 to 1.
     assert shares == pytest.approx([21 / 22, 1 / 22], abs=0.02)
+
+
+def test_diagnostics_name_a_parameter_that_the_endpoint_refuses(
+    processes: ProcessGroup, probe: NodeProbe, endpoint: Endpoint
+) -> None:
+    endpoint.refused = 'max_tokens'
+    beliefs = probe.collect(Belief, 'belief')
+    reports = probe.collect(DiagnosticArray, '/diagnostics')
+    start(processes, endpoint=endpoint.url, period=0.1)
+    probe.wait_for(lambda: beliefs)
+    probe.wait_for(
+        lambda: any(
+            (each.key, each.value) == ('unsupported_parameters', 'max_tokens')
+            for report in reports
+            for status in report.status
+            for each in status.values
+        )
+    )
 
 
 def test_an_endpoint_without_sense_gives_no_evidence_and_that_is_said_once(

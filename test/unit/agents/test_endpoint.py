@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, HTTPServer
+import json
 import socket
 import threading
 import time
@@ -11,7 +13,8 @@ import time
 import pytest
 
 from swarm_consensus.agents.endpoint import Endpoint, read_key
-from swarm_consensus.agents.judge import EndpointError
+from swarm_consensus.agents.judge import EndpointError, Judge
+from swarm_consensus.agents.question import Case, Question
 from swarm_consensus.composition.judge_endpoint import chat_url, request_fields, variable_problem
 
 KEY = 'sk-very-secret'
@@ -141,8 +144,125 @@ def test_a_request_ends_when_the_node_stops() -> None:
 def test_another_answer_is_an_error_without_the_key(talk, why: str, refused: bool) -> None:
     with server(talk) as url, pytest.raises(EndpointError, match=why) as error:
         Endpoint(url, KEY, 10.0).post(b'{}')
-    assert error.value.refused is refused
+    assert bool(error.value.refused) is refused
     assert KEY not in str(error.value)
+
+
+def in_turn(*talks: Callable[[socket.socket], None]) -> Callable[[socket.socket], None]:
+    """Respond in each way once, and then always in the last."""
+    remaining = iter(talks)
+    return lambda connection: next(remaining, talks[-1])(connection)
+
+
+@pytest.mark.parametrize('status', ['429 Too Many Requests', '503 Unavailable'])
+def test_a_request_is_retried_after_the_pause(status: str) -> None:
+    talk = in_turn(response(status, b'', 'Retry-After: 0.2'), response('200 OK', b'fine'))
+    with server(talk) as url:
+        begun = time.monotonic()
+        assert Endpoint(url, KEY, 60.0).post(b'{}') == b'fine'
+        # A lower bound holds on a busy machine, too.
+        assert time.monotonic() - begun >= 0.2
+
+
+@pytest.mark.parametrize(
+    'headers',
+    [
+        ['Retry-After: 3000'],
+        ['Retry-After: ' + '9' * 400],
+        ['Retry-After: Fri, 31 Dec 2999 23:59:59 GMT'],
+        ['Retry-After: Sat, 01 Jan 2000 00:50:00 GMT', 'Date: Sat, 01 Jan 2000 00:00:00 GMT'],
+    ],
+)
+def test_nothing_is_sent_during_a_long_pause(headers: list[str]) -> None:
+    requests: list[bytes] = []
+    with server(response('429 No', b'slow down', *headers), requests) as url:
+        endpoint = Endpoint(url, KEY, 60.0)
+        for _ in range(2):
+            with pytest.raises(EndpointError, match=r"429 'slow down'; .* wait for [23]\d\d\d s"):
+                endpoint.post(b'{}')
+    assert len(requests) == 1
+
+
+@pytest.mark.parametrize(
+    ('header', 'sent'),
+    [('0', 3), ('Sat, 01 Jan 2000 00:00:00 GMT', 3), ('soon', 1), ('nan', 1), ('-1', 1), ('', 1),
+     ('Sat, 01 Jan 99999999999 00:00:00 GMT', 1)],
+)  # fmt: skip
+def test_retries_are_limited_and_need_a_valid_header(header: str, sent: int) -> None:
+    requests: list[bytes] = []
+    with server(response('429 No', b'', f'Retry-After: {header}'), requests) as url:
+        with pytest.raises(EndpointError, match='refuses: 429'):
+            Endpoint(url, KEY, 60.0).post(b'{}')
+    assert len(requests) == sent
+
+
+def test_a_pause_ends_when_the_node_stops() -> None:
+    def talk(connection: socket.socket) -> None:
+        response('429 No', b'', 'Retry-After: 3000')(connection)
+        hang(connection)
+        threading.Timer(0.1, endpoint.close).start()
+
+    with server(talk) as url:
+        endpoint = Endpoint(url, KEY, 3600.0)
+        with pytest.raises(EndpointError, match='stopped'):
+            endpoint.post(b'{}')
+
+
+@contextmanager
+def judge_of(
+    refusals: dict[str, tuple[int, str]], requests: list[dict], **fields: object
+) -> Iterator[Judge]:
+    """Give a judge whose endpoint refuses some parameters, each with a status and a message."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            request = json.loads(self.rfile.read(int(self.headers['Content-Length'])))
+            requests.append(request)
+            status, text = next((refusals[name] for name in refusals if name in request), (200, ''))
+            answer = {'choices': [{'message': {'content': 'open'}}]}
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(json.dumps({'error': {'message': text}} if text else answer).encode())
+
+    with HTTPServer(('127.0.0.1', 0), Handler) as http:
+        thread = threading.Thread(target=http.serve_forever, args=(0.01,))
+        thread.start()
+        endpoint = Endpoint(chat_url(f'http://127.0.0.1:{http.server_port}'), '', 60.0)
+        try:
+            yield Judge(Question('Is it open?', ['open', 'closed']), 2, fields, endpoint.post)
+        finally:
+            http.shutdown()
+            thread.join()
+
+
+TOKENS = {'max_tokens': (400, 'proxy error: ' * 20 + "Unsupported parameter: 'max_tokens'")}
+LOGPROBS = {'logprobs': (403, 'You are not allowed to request logprobs from this model')}
+TEMPERATURE = {'temperature': (400, "Unsupported parameter: 'temperature'")}
+
+
+@pytest.mark.parametrize(
+    'refusals',
+    [TOKENS, LOGPROBS, {'logprobs': (422, 'invalid')}, LOGPROBS | TOKENS,
+     TEMPERATURE | TOKENS | LOGPROBS],
+)  # fmt: skip
+def test_a_refused_parameter_is_sent_until_the_first_answer_only(refusals) -> None:
+    requests: list[dict] = []
+    with judge_of(refusals, requests, max_tokens=4000) as judge:
+        assert list(judge.judge(Case())) == [1, 0]
+    assert judge.unsupported == tuple(refusals)
+    assert len(requests) == len(refusals) + 2
+    last = requests[-1]
+    assert last['max_completion_tokens' if 'max_tokens' in refusals else 'max_tokens'] == 4000
+    assert ('top_logprobs' in last) == ('logprobs' not in refusals)
+
+
+@pytest.mark.parametrize(('status', 'sent'), [(400, 2), (403, 1)])
+def test_an_error_with_another_cause_changes_no_later_request(status: int, sent: int) -> None:
+    requests: list[dict] = []
+    with judge_of({'messages': (status, 'unknown model')}, requests) as judge:
+        with pytest.raises(EndpointError, match='unknown model'):
+            judge.judge(Case())
+    assert (len(requests), judge.unsupported) == (sent, ())
 
 
 def test_nobody_there() -> None:
