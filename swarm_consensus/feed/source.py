@@ -1,4 +1,4 @@
-"""What every source of sensor data offers."""
+"""The interface of all sources of sensor data."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ class FeedError(Exception):
 
 
 class Role(Enum):
-    """What a topic carries."""
+    """The kind of sensor data on a topic."""
 
     IMAGE = 'images'
     DEPTH = 'depth images'

@@ -25,7 +25,7 @@ SUBDIRECTORY = 'onnx'
 BYTES_MAX = 10_000_000
 SIDE_MAX = 16_384  # px
 
-# By `model_type` of transformers.
+# The activation of the class logits for each `model_type` of transformers.
 _ACTIVATIONS = {
     **dict.fromkeys(('detr', 'table-transformer', 'yolos'), Activation.SOFTMAX),
     **dict.fromkeys(

@@ -15,7 +15,7 @@ from swarm_consensus.inference.shapes import Sides
 from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, OutputKind, Resize
 from swarm_consensus.protocols.values import value
 
-# What training tools call the task of networks that answer with turned boxes.
+# Exporters give this task name to networks with oriented bounding boxes.
 TURNED_TASK = 'obb'
 RFDETR_KEY = 'rfdetr_inference'
 CLASSES_MAX = 100_000

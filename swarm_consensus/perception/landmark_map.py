@@ -169,7 +169,7 @@ class LandmarkMap:
             share = 1.0
             self._adopt(row, glimpse, now)
         sighting = glimpse.sighting
-        # What may move slowly must not correct the pose.
+        # An object that may be moving slowly must not correct the pose.
         alone = self.numbers[row] == sighting.number and not sighting.stays
         covariance = glimpse.covariance / share
         self.filter.correct(row, glimpse.place, covariance, alone=alone, rounds=rounds)
