@@ -12,6 +12,7 @@ import time
 
 import av
 from av.container import InputContainer
+from av.video.reformatter import VideoReformatter
 from av.video.stream import VideoStream
 import numpy as np
 from numpy.typing import NDArray
@@ -42,9 +43,11 @@ def _opened(name: str, device: str | None = None) -> Iterator[InputContainer]:
         raise FeedError(f'{name} cannot be read as {what}: {error.strerror}') from error
 
 
-def _upright(frame: av.VideoFrame) -> NDArray[np.uint8]:
+def _upright(frame: av.VideoFrame, reformatter: VideoReformatter) -> NDArray[np.uint8]:
+    # PyAV's default reformatter is thread-local. A process that the supervisor forks would free
+    # it, and wait for ever for its worker threads.
+    rgb = np.asarray(reformatter.reformat(frame, format='rgb24').to_ndarray(), np.uint8)
     # Phones store the image as the sensor took it, together with the angle to turn it by.
-    rgb = np.asarray(frame.to_ndarray(format='rgb24'), np.uint8)
     return np.rot90(rgb, round(frame.rotation / 90))
 
 
@@ -69,6 +72,7 @@ class VideoFile:
     def items(self, streams: Sequence[str]) -> Iterator[Item]:
         """See Source."""
         first_s, end_ns = None, 0
+        reformatter = VideoReformatter()
         with _opened(self._name) as container:
             for frame in container.decode(video=0):
                 time_ns = end_ns
@@ -77,7 +81,7 @@ class VideoFile:
                     time_ns = round((frame.time - first_s) * SECOND)
                 shown_ns = round((frame.duration or 0) * (frame.time_base or 0) * SECOND)
                 end_ns = time_ns + (shown_ns or self._period_ns)
-                yield Item(streams[0], time_ns, image_message(_upright(frame)))
+                yield Item(streams[0], time_ns, image_message(_upright(frame, reformatter)))
         if self._exact and self.duration_ns and end_ns < self.duration_ns - MISSING_MAX_NS:
             raise FeedError(
                 f'{self._name} is truncated: it ends after {end_ns / SECOND:.1f} s of '
@@ -108,6 +112,7 @@ class Webcam:
         thread = threading.Thread(target=self._capture, args=(stop,), name='webcam', daemon=True)
         thread.start()
         start_ns = time.monotonic_ns()
+        reformatter = VideoReformatter()
         try:
             while True:
                 with self._changed:
@@ -118,7 +123,7 @@ class Webcam:
                 if isinstance(newest, FeedError):
                     raise newest
                 time_ns = time.monotonic_ns() - start_ns
-                yield Item(streams[0], time_ns, image_message(_upright(newest)))
+                yield Item(streams[0], time_ns, image_message(_upright(newest, reformatter)))
         finally:
             stop.set()
             thread.join(1.0)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import av
+from av.video.reformatter import VideoReformatter
 import numpy as np
 from rclpy.serialization import serialize_message
 from rosbags.rosbag2 import StoragePlugin, Writer
@@ -36,7 +37,10 @@ def read_video(path: Path) -> tuple[list[float], list[np.ndarray]]:
     """Return the times and the RGB images of a video."""
     with av.open(str(path)) as container:
         frames = list(container.decode(video=0))
-    return [each.time for each in frames], [each.to_ndarray(format='rgb24') for each in frames]
+    # Not PyAV's thread-local one, which blocks a fork by another thread.
+    reformatter = VideoReformatter()
+    images = [reformatter.reformat(each, format='rgb24').to_ndarray() for each in frames]
+    return [each.time for each in frames], images
 
 
 def stamped(message: Any, stamp_ns: int, frame: str = 'camera') -> Any:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from itertools import islice
+import multiprocessing
 from pathlib import Path
 import sys
+import threading
 import time
 
 from mcap_ros2.writer import Writer
@@ -14,12 +16,13 @@ import pytest
 from sensor_msgs.msg import CompressedImage, Image, LaserScan, PointCloud2
 from std_msgs.msg import String
 from swarm_testing.commands import swarm
+from swarm_testing.patience import WAIT_S
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 
 from swarm_consensus.feed.formats import open_source
 from swarm_consensus.feed.messages import converted, image_message
 from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Item, Role
-from swarm_consensus.feed.video import VideoWriter, Webcam
+from swarm_consensus.feed.video import VideoFile, VideoWriter, Webcam
 from swarm_consensus.recording.journal import JournalWriter
 
 LOGGED_NS = 1_700_000_000 * SECOND
@@ -231,3 +234,17 @@ def test_replay_points_to_feed(tmp_path, video, bag):
     for path in (video, bag, *bag.glob('*.mcap'), tmp_path / 'images'):
         code, _, error = swarm('replay', str(path))
         assert code == 2 and f'use `swarm feed {path}`' in error
+
+
+@pytest.mark.filterwarnings('ignore:.*fork.*:DeprecationWarning')
+def test_another_thread_can_start_a_process_while_a_video_is_played(tmp_path):
+    """The supervisor forks in its own thread, and the child frees all other thread-locals."""
+    path = write_video(tmp_path / 'in.mp4', [np.zeros((480, 640, 3), np.uint8)] * 2)
+    items = VideoFile(path).items(['video'])
+    next(items)
+    child = multiprocessing.get_context('fork').Process(daemon=True)
+    starter = threading.Thread(target=child.start)
+    starter.start()
+    starter.join()
+    child.join(WAIT_S)
+    assert child.exitcode is not None, child.kill()
