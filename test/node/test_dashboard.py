@@ -278,7 +278,10 @@ def test_link_figures_reach_the_page_and_unmeasured_ones_are_not_zero(processes)
 
         def rows(count: int) -> list[str]:
             statuses.publish(status)
-            found = page.locator('#links tr').all_inner_texts()
+            # One script, because the page may replace the rows between two.
+            found = page.evaluate(
+                "[...document.querySelectorAll('#links tr')].map(row => row.innerText)"
+            )
             return found if len(found) == count else []
 
         assert node.wait_for(lambda: rows(8))[0].split('\t') == ['r1', 'r3', *'----', EVIL]
