@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 import math
 import os
 from pathlib import Path
+import queue
 import signal
 import sys
 import tempfile
@@ -193,7 +195,8 @@ class _Run:
         self._console = Console(command.label for command in commands)
         self._ready_timeout = ready_timeout
         self._signals = 0
-        self._wake = threading.Event()
+        # Not an Event: a signal handler that sets one deadlocks if it interrupts a wait on it.
+        self._wake: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._failed = False
         self._supervisor = Supervisor(
             commands,
@@ -216,8 +219,8 @@ class _Run:
                 self._supervisor.start()
                 self._say_ready()
                 while not self._signals and not self._over():
-                    self._wake.wait(_LOOK)
-                    self._wake.clear()
+                    with suppress(queue.Empty):
+                        self._wake.get(timeout=_LOOK)
                 self._end()
         finally:
             for number, handler in before.items():
@@ -226,13 +229,13 @@ class _Run:
 
     def _on_signal(self, number: int, frame: object) -> None:
         self._signals += 1
-        self._wake.set()
+        self._wake.put(None)
 
     def _on_event(self, event: Event) -> None:
         wrong = event.kind in (EventKind.FAILED, EventKind.DIED, EventKind.STUCK)
         self._failed |= wrong
         self._console.say(f'{event.label} {event.text}', error=wrong)
-        self._wake.set()
+        self._wake.put(None)
 
     def _over(self) -> bool:
         states = self._supervisor.states()
