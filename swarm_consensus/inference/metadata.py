@@ -145,7 +145,7 @@ def _from_yolo(properties: Mapping[str, str]) -> Metadata:
         cut_first=bool(family),
         multi_label=family.startswith('yolo9'),
         activation=Activation.SIGMOID if family.startswith('rfdetr') else None,
-        # It pads in the corner, but for YOLO-NAS, and where a newer release says otherwise.
+        # LibreYOLO aligns images top left, except for YOLO-NAS or if its metadata disagrees.
         pads_corner=bool(family)
         and family != 'yolonas'
         and properties.get('letterbox_pad', '') != 'center',

@@ -10,7 +10,7 @@ from swarm_consensus.protocols.recall.words import UNICODE, Analyzer
 
 
 def stems_of(texts: Sequence[str], analyzer: Analyzer) -> list[set[str]]:
-    """Return the stems in the text of each memory; for any thread."""
+    """Return the stems in the text of each memory. This is thread-safe."""
     return _tokens([analyzer.indexed(text) for text in texts], analyzer.tokenizer)
 
 

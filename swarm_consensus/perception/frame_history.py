@@ -18,7 +18,7 @@ from swarm_consensus.perception.rigid import Quaternion, Transform, matrix, sler
 from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
-# So many stamps in a row behind the newest one: a simulation or a recording restarted.
+# This many consecutive outdated stamps mean that a simulation or recording has restarted.
 BEHIND_MAX = 10
 # Smaller differences between two poses are within the noise of a localization.
 NOISE_M, NOISE_RAD = 0.25, 0.25

@@ -294,7 +294,7 @@ class Frames:
         self._searched_us = searched
 
     def _join_three(self, one: _Group, other: _Group, way: Alignment) -> None:
-        """Join two groups by a likely transform if a third one fits to both together only."""
+        """Join two groups by an uncertain transform if a third group confirms it."""
         both = replace(one, ways=dict(one.ways))
         both.join(other, way)
         for third in [each for each in self._groups if each not in (one, other)][:THIRDS_MAX]:

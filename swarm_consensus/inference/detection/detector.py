@@ -132,7 +132,7 @@ class Detector:
             # Boxes are to be in pixels of the input, as those of other networks.
             self._feed[SIZE_INPUT] = np.array([size[::-1]] * self.batch, np.int64)
         if MASK_INPUT in others:
-            # Often it has a size of its own, and the picture is everywhere.
+            # The mask may have a fixed size of its own. All ones marks every pixel as valid.
             axes = zip(others[MASK_INPUT], (self.batch, *size), strict=True)
             mask = [axis if isinstance(axis, int) else length for axis, length in axes]
             self._feed[MASK_INPUT] = np.ones(mask, np.int64)
