@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 import re
 
+from swarm_consensus.cli._input import SETTINGS_FILE, read_file
+
 _ADDRESS = re.compile(r'kafka://(?P<servers>[^/@\s]+)/(?P<topic>[A-Za-z0-9._-]{1,249})')
 _QUOTED = re.compile(r"""(?P<value>"[^"]*"|'[^']*')\s*(#.*)?""")
 # A '#' that is part of a word starts no comment: passwords contain it.
@@ -29,9 +31,7 @@ def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
 
 def _settings(file: Path) -> dict[str, str]:
     try:
-        lines = file.read_text(encoding='utf-8-sig').splitlines()
-    except OSError as error:
-        raise ValueError(f'{file}: {error.strerror}') from None
+        lines = read_file(file, SETTINGS_FILE).decode('utf-8-sig').splitlines()
     except UnicodeError:
         raise ValueError(f'{file}: no text in UTF-8') from None
     settings = {}

@@ -9,7 +9,9 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.cli._asking import ask, robot_actions
+from swarm_consensus.cli._input import read_file, read_stream
 from swarm_consensus.cli._printing import escaped, print_bytes
+from swarm_consensus.composition.size_limits import VALUE
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, Item, KeyChange, KeyEvent
@@ -57,17 +59,14 @@ def value_of(arguments: argparse.Namespace) -> bytes:
     """
     Return the value that is to be put.
 
-    :raises ValueError: none is given, or two, or the file cannot be read.
+    :raises ValueError: none is given, or two, or the input cannot be read or is too large.
     """
     if (arguments.value is None) == (arguments.file is None):
         raise ValueError('give the value or --file')
     if arguments.file is not None:
-        try:
-            return bytes(arguments.file.read_bytes())
-        except OSError as error:
-            raise ValueError(f'{arguments.file}: {error.strerror}') from None
+        return read_file(arguments.file, VALUE)
     if arguments.value == '-':
-        return sys.stdin.buffer.read()
+        return read_stream(sys.stdin.buffer, 'standard input', VALUE)
     return str(arguments.value).encode()
 
 

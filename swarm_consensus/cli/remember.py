@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._arguments import place_or_name
 from swarm_consensus.cli._asking import add_robot_arguments, ask
+from swarm_consensus.cli._input import PICTURE_FILE, read_file
 from swarm_consensus.cli._printing import escaped
 
 if TYPE_CHECKING:
@@ -32,7 +33,11 @@ def _picture(file: str) -> bytes:
     from swarm_consensus.protocols.recall.messages import PICTURE_BYTES_MAX
 
     try:
-        return thumbnail(image_of(decode(Path(file).read_bytes(), PIXELS_MAX)), PICTURE_BYTES_MAX)
+        data = read_file(Path(file), PICTURE_FILE)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+    try:
+        return thumbnail(image_of(decode(data, PIXELS_MAX)), PICTURE_BYTES_MAX)
     except (OSError, FrameError) as error:
         raise argparse.ArgumentTypeError(f'{file}: {error}') from None
 

@@ -8,8 +8,11 @@ from pathlib import Path
 import secrets
 import stat
 
+from swarm_consensus.composition.size_limits import SizeLimit
+
 # Whoever guesses a hundred times a second for a year has tried 2**32.
 TOKEN_CHARACTERS_MIN = 16
+_TOKEN_FILE = SizeLimit(1_000_000, 'characters')
 _SCHEME = 'Bearer '
 
 
@@ -53,7 +56,7 @@ def token_from(path: Path) -> str:
     """
     Return the token in a file, which is made with a new one where it is not there.
 
-    :raises AccessError: others may read it, or there is none in it.
+    :raises AccessError: others may read it, it is too large, or there is no token in it.
     :raises OSError: it can be neither read nor made.
     """
     try:
@@ -67,9 +70,12 @@ def token_from(path: Path) -> str:
         if os.fstat(file.fileno()).st_mode & (stat.S_IRWXG | stat.S_IRWXO):
             raise AccessError(f'{path}: others may read it; chmod 600 {path}')
         try:
-            token = file.read().strip()
+            text = file.read(_TOKEN_FILE.maximum + 1)
         except UnicodeDecodeError:
             raise AccessError(f'{path}: no text is in it') from None
+    if len(text) > _TOKEN_FILE.maximum:
+        raise AccessError(_TOKEN_FILE.exceeded(str(path), None))
+    token = text.strip()
     if not token:
         raise AccessError(f'{path}: there is no token in it; remove it to have one made')
     return token

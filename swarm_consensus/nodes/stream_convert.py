@@ -6,6 +6,7 @@ from array import array
 from collections.abc import Sequence
 from itertools import accumulate
 
+from swarm_consensus.composition.size_limits import APPEND
 from swarm_consensus.msg import MissingRecords, StreamChannel
 from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.protocols.event_log.mcap import join_qos, split_qos
@@ -33,12 +34,19 @@ def parts_of(data: bytes, sizes: Sequence[int]) -> list[bytes]:
     return [data[end - size : end] for end, size in zip(ends, sizes, strict=True)]
 
 
+def append_bytes(request: AppendRecords.Request) -> int:
+    """Return the size of an append as a whole: the data and keys of all its records."""
+    return len(request.data) + sum([len(key.encode()) for key in request.keys])
+
+
 def append_from_request(request: AppendRecords.Request) -> Append:
     """
     Return what is to be written.
 
-    :raises ValueError: fields that contradict each other, with what to change.
+    :raises ValueError: it is too large, or its fields contradict each other.
     """
+    if (size := append_bytes(request)) > APPEND.maximum:
+        raise ValueError(APPEND.exceeded('the append', size))
     parts = parts_of(request.data.tobytes(), request.sizes)
     keys = request.keys or [''] * len(parts)
     if len(keys) != len(parts):
