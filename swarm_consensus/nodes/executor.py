@@ -35,11 +35,7 @@ from swarm_consensus.composition.ros_home import NoLogFolderError, use_home
 from swarm_consensus.nodes.exit_deadline import ExitDeadline
 from swarm_consensus.nodes.host_addresses import loopback_too
 from swarm_consensus.nodes.managed import EXIT_CONFIGURATION, ManagedNode, StartError
-from swarm_consensus.nodes.parking import (
-    RCLPY_PARKS,
-    parking_events_executor,
-    parking_single_executor,
-)
+from swarm_consensus.nodes.parking import parking_events_executor, parking_single_executor
 from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.nodes.stall_watch import StallWatch
 from swarm_consensus.nodes.usage import usage, wants_help
@@ -101,15 +97,8 @@ def make_executor(context: Context | None = None) -> Executor:
     """
     major = int(version('rclpy').partition('.')[0])
     if major < KILTED_RCLPY:
-        from rclpy.executors import SingleThreadedExecutor
-
-        if RCLPY_PARKS:
-            return SingleThreadedExecutor(context=context)
         return parking_single_executor(context)
-    from rclpy.experimental import EventsExecutor
-
-    context = rclpy.get_default_context() if context is None else context
-    executor = EventsExecutor(context=context) if RCLPY_PARKS else parking_events_executor(context)
+    executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
     # With exactly one node it crashes in native code when a task raises, and the error is lost.
     # Two of these, as some executors get no real node.
     for _ in range(2):

@@ -20,7 +20,7 @@ from rosgraph_msgs.msg import Clock
 
 from swarm_consensus.nodes.dds_writes import retry_writes
 from swarm_consensus.nodes.host_addresses import AddressWatch, host_addresses, reaches_out
-from swarm_consensus.nodes.parking import RCLPY_PARKS, park_service
+from swarm_consensus.nodes.parking import park_service
 from swarm_consensus.nodes.request_qos import REQUESTS
 from swarm_consensus.nodes.topic_mismatches import TopicMismatches
 
@@ -87,7 +87,7 @@ class ManagedNode(LifecycleNode):
         """
         options.setdefault('qos_profile', REQUESTS)
         service = super().create_service(*arguments, **options)
-        if inspect.iscoroutinefunction(service.callback) and not RCLPY_PARKS:
+        if inspect.iscoroutinefunction(service.callback):
             park_service(service, self)
         return service
 

@@ -1,11 +1,12 @@
 """
 Coroutines that are parked until what they await is done.
 
-The executors of rclpy before Jazzy 7.1.9 and Kilted 9.1.4 do not ask what a coroutine awaits, and
-resume it again and again. EventsExecutor does so as fast as it can: that takes a whole core, and
-with it Python's global lock, so that the thread of the runtime is late. Here each step of a
-coroutine is a task of the executor, and there is one when the future that it awaits is done. As in
-rclpy since then, a future says so by yielding itself; nothing of this is used where rclpy can.
+Each step of a coroutine is a task of the executor. The next step is scheduled when the awaited
+future, which yields itself, is done. This is used with every version of rclpy:
+
+- Before Jazzy 7.1.9 and Kilted 9.1.4, executors poll waiting coroutines. EventsExecutor then takes
+  a whole core and Python's global lock, which delays the thread of the runtime.
+- Later versions park coroutines, but 7.1.11 and 9.1.5 lose an exception raised after an `await`.
 
 Rules: only what rclpy offers to everybody, `create_task`, `add_done_callback`, `send_response`.
 """
@@ -31,9 +32,6 @@ if TYPE_CHECKING:
 
 T = TypeVar('T')
 
-# Whether rclpy parks by itself.
-RCLPY_PARKS = next(iter(Future().__await__())) is not None
-
 
 # Future is a generic class only from Kilted on.
 class YieldingFuture(Future, Generic[T]):
@@ -52,7 +50,6 @@ class ImmediateFuture(YieldingFuture[T]):
     A future whose waiters go on at once, in the thread that sets it.
 
     That saves the way through the executor, for those who do little then, and may in any thread.
-    Where rclpy parks, they go on in the executor all the same.
     """
 
 
@@ -177,8 +174,8 @@ def parking_events_executor(context: Context) -> Executor:
         pass
 
     # As rclpy.experimental does: traces of crashes in native code, and an end with the context.
-    with suppress(OSError, RuntimeError):
-        # There is none where stderr has no descriptor, as in some notebooks.
+    with suppress(AttributeError, OSError, RuntimeError, ValueError):
+        # This fails if stderr is closed or has no file descriptor, as in some notebooks.
         faulthandler.enable()
     executor: Any = ParkingEventsExecutor(context=context)
     context.on_shutdown(executor.wake)

@@ -20,9 +20,10 @@ from swarm_testing.executors import shut_down
 from swarm_consensus.client import RobotNotFoundError, SwarmClient, polling_future
 from swarm_consensus.client.polling_future import REST_MAX_S, PollingFuture
 from swarm_consensus.nodes.executor import make_executor
-from swarm_consensus.nodes.parking import RCLPY_PARKS
 from swarm_consensus.nodes.participant import destroy_last_node
 
+# Whether the executors of rclpy park coroutines, as they do from 7.1.9 and 9.1.4 on.
+RCLPY_PARKS = next(iter(rclpy.Future().__await__())) is not None
 WAIT_S = 0.5
 # Rests are short at first, and one is left out where the executor did something else.
 RESUMED_MAX = 2 * WAIT_S / REST_MAX_S + 100

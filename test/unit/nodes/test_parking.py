@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 import io
+import os
+import subprocess
 import sys
 import threading
 import time
@@ -42,8 +44,6 @@ def executor(request: pytest.FixtureRequest, context: Any) -> Iterator[Any]:
     """The executor of this distribution's nodes, and the one of Jazzy's."""
     if request.param == 'ours':
         executor = executors.make_executor(context)
-    elif parking.RCLPY_PARKS:
-        pytest.skip('rclpy parks by itself: there is one kind only')
     else:
         executor = parking.parking_single_executor(context)
     yield executor
@@ -58,10 +58,66 @@ def turn(executor: Any, condition: Callable[[], Any]) -> None:
         executor.spin_once(timeout_sec=0.1)
 
 
-def test_an_executor_needs_no_stderr_with_a_descriptor(context: Any, monkeypatch) -> None:
-    """Some notebooks have none."""
-    monkeypatch.setattr(sys, 'stderr', io.StringIO())
-    executors.make_executor(context).shutdown()
+def closed_file() -> io.TextIOBase:
+    with open(os.devnull, 'w') as file:
+        return file
+
+
+@pytest.mark.parametrize('make_stderr', [io.StringIO, object, closed_file, lambda: None])
+def test_an_executor_needs_no_stderr_with_a_descriptor(
+    context: Any, monkeypatch: pytest.MonkeyPatch, make_stderr: Callable[[], object]
+) -> None:
+    """Notebooks, log redirectors and daemons replace or close it."""
+    with monkeypatch.context() as patch:
+        patch.setattr(sys, 'stderr', make_stderr())
+        executors.make_executor(context).shutdown()
+
+
+WITH_NEWER_FUTURES = """
+import io, sys
+import rclpy
+
+def await_once(future):
+    if not future.done():
+        yield future
+    assert future.done(), 'resumed before the future was done'
+    return future.result()
+
+rclpy.Future.__await__ = await_once
+from swarm_consensus.nodes.executor import make_context, make_executor
+
+async def fail(future):
+    raise KeyError(await future)
+
+context = make_context()
+if sys.argv[1] == 'replaced':
+    sys.stderr = io.StringIO()
+try:
+    executor = make_executor(context)
+    future = rclpy.Future()
+    executor.create_task(fail, future)
+    for turn in range(10):
+        if turn == 5:
+            future.set_result('after the await')
+        executor.spin_once(timeout_sec=0.01)
+except Exception as error:
+    print(repr(error))
+"""
+
+
+@pytest.mark.parametrize('stderr', ['kept', 'replaced'])
+def test_coroutines_are_also_parked_with_the_futures_of_newer_rclpy(
+    ros_environment: dict[str, str], stderr: str
+) -> None:
+    """From 7.1.9 and 9.1.4 on, futures yield themselves once. The wheels are older."""
+    run = subprocess.run(
+        [sys.executable, '-c', WITH_NEWER_FUTURES, stderr],
+        capture_output=True,
+        text=True,
+        timeout=LIMIT_S,
+        check=False,
+    )
+    assert (run.stdout.strip(), run.returncode) == ("KeyError('after the await')", 0), run.stderr
 
 
 @pytest.mark.parametrize('count', [1, 100])
@@ -113,7 +169,6 @@ def test_an_error_is_raised_where_it_is_awaited_and_ends_the_spin_where_nobody_t
     assert isinstance(taking_not.exception(), KeyError)
 
 
-@pytest.mark.skipif(parking.RCLPY_PARKS, reason='rclpy resumes everybody in the executor')
 def test_who_need_not_go_on_in_the_executor_goes_on_at_once_and_its_errors_are_raised_there(
     executor: Any,
 ) -> None:
@@ -177,7 +232,6 @@ def test_a_task_that_is_cancelled_ends_where_it_awaits(executor: Any) -> None:
     assert counted.resumed == 0 and not task.done()
 
 
-@pytest.mark.skipif(parking.RCLPY_PARKS, reason='rclpy lets go of what waits by itself')
 def test_an_executor_that_is_shut_down_ends_what_waits(executor: Any) -> None:
     future, counted, task = one_that_waits(executor)
     executor.shutdown()
@@ -288,7 +342,6 @@ def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Wai
     actions.destroy()
 
 
-@pytest.mark.skipif(parking.RCLPY_PARKS, reason='then it is for rclpy to say')
 def test_a_service_may_go_while_one_waits(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
     turn(executor, services.service_is_ready)
