@@ -13,8 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 import itertools
 import math
-import os
-from pathlib import Path
 import sys
 import time
 from typing import Any
@@ -28,16 +26,14 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CompressedImage, Image
 
-from swarm_consensus.agents.endpoint import Endpoint, read_key
-from swarm_consensus.agents.examples import Example, read_examples
+from swarm_consensus.agents.endpoint import Endpoint
 from swarm_consensus.agents.judge import EndpointError, Judge
+from swarm_consensus.agents.judge_validation import PIXELS_MAX, validate_judge
 from swarm_consensus.agents.learner import CalibratedJudge, UselessAnswersError
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case
 from swarm_consensus.agents.replies import AnswerError
 from swarm_consensus.client import MemoryList, RecalledMemory, Status, SwarmClient
-from swarm_consensus.composition.judge_endpoint import chat_url, request_fields, variable_problem
 from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
-from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.worker import Worker
 from swarm_consensus.msg import Belief
@@ -57,7 +53,6 @@ REPORT_S = 1.0
 # The same trouble is told again after so long.
 REMINDER_S = 300.0
 DEPTH = 10
-PIXELS_MAX = 16_777_216
 KINDS = {'image': Image, 'compressed_image': CompressedImage}
 TOPICS = {'image': 'image', 'compressed_image': 'image/compressed'}
 # What may be wrong with one judgement.
@@ -150,42 +145,15 @@ class AgentNode(ManagedNode):
 
     def _judge_of(self, values: Mapping[str, Any]) -> Endpoint:
         """Make the judge; returns the endpoint that it asks."""
-        if len(self._labels) < 2:
-            raise StartError('labels must be those of the subject, two or more')
-        if problem := variable_problem(values['key_variable']):
-            raise StartError(f'key_variable {problem}')
-        name = 'endpoint'
         try:
-            url = chat_url(values['endpoint'])
-            name = 'request'
-            fields = request_fields(values['request'])
-            name = 'labels'
-            question = Question(values['question'], self._labels)
+            settings, key = validate_judge(values)
         except ValueError as error:
-            raise StartError(f'{name}: {error}') from None
-        try:
-            key = read_key(values['key_variable'], values['key_file'], os.environ)
-            examples: Sequence[Example] = ()
-            if values['examples']:
-                examples = read_examples(Path(values['examples']), self._labels)
-            known = [(self._case(each), self._labels.index(each.answer)) for each in examples]
-        except (ValueError, SwarmFileError) as error:
             raise StartError(str(error)) from None
-        if values['model']:
-            fields = {'model': values['model']} | fields
-        endpoint = Endpoint(url, key, values['timeout'])
-        self._model = Judge(question, values['asks'], fields, endpoint.post)
-        self._learner = CalibratedJudge(self._model, len(self._labels), known)
-        self._examples = len(known)
+        endpoint = Endpoint(settings.url, key, values['timeout'])
+        self._model = Judge(settings.question, values['asks'], settings.fields, endpoint.post)
+        self._learner = CalibratedJudge(self._model, len(self._labels), settings.examples)
+        self._examples = len(settings.examples)
         return endpoint
-
-    def _case(self, example: Example) -> Case:
-        if example.picture is None:
-            return Case(example.notes)
-        try:
-            return Case(example.notes, self._encoded(example.picture.read_bytes()))
-        except (OSError, FrameError) as error:
-            raise ValueError(f'{example.picture} is no picture: {error}') from None
 
     def _advertise(self, kind: Any, topic: str, *, overridable: bool = True) -> Any:
         publisher = self.create_lifecycle_publisher(
@@ -320,7 +288,7 @@ class AgentNode(ManagedNode):
         self._publish(matter, evidence)
 
     def _encoded(self, picture: Any) -> bytes:
-        """Return a picture, in a message or as the content of a file, as the model gets it."""
+        """Return the image of a message as the model gets it."""
         # Pillow takes time to import, and most models see nothing.
         from swarm_consensus.agents.pictures import jpeg
         from swarm_consensus.inference.compressed import decode
@@ -328,8 +296,7 @@ class AgentNode(ManagedNode):
         if isinstance(picture, Image):
             pixels = read_image(picture, PIXELS_MAX)
         else:
-            data = picture if isinstance(picture, bytes) else picture.data
-            pixels = decode(data, PIXELS_MAX)
+            pixels = decode(picture.data, PIXELS_MAX)
         values: Mapping[str, Any] = self._settings.values
         return jpeg(pixels, values['picture_side_max'])[0]
 

@@ -6,8 +6,10 @@ import argparse
 from pathlib import Path
 import sys
 
-from swarm_consensus.cli._missions import try_missions
+from swarm_consensus.cli._arguments import file_name
+from swarm_consensus.cli._input import PICTURE_FILE, read_file
 from swarm_consensus.cli._models import try_models
+from swarm_consensus.cli._validation import validate_nodes
 from swarm_consensus.composition import middleware
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.domains import domain_for
@@ -15,20 +17,23 @@ from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import parameter_yaml
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.rule_warnings import custom_kinds, rule_warnings
+from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
-from swarm_consensus.transport.key_files import KeysError, load_keys
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='the swarm.yaml')
     parser.add_argument(
         '--robot', help='check only this robot; the models of others may be missing'
     )
     parser.add_argument(
-        '--picture', metavar='FILE', help='a JPEG or PNG; say what the models see in it'
+        '--picture',
+        type=file_name,
+        metavar='FILE',
+        help='a JPEG or PNG; say what the models see in it',
     )
     parser.add_argument(
         '--nodes', action='store_true', help='print all settings of each node'
@@ -48,14 +53,16 @@ def run(arguments: argparse.Namespace) -> int:
     picture = None
     if arguments.picture is not None:
         try:
-            picture = Path(arguments.picture).read_bytes()
-        except OSError as error:
-            print(f'{arguments.picture} cannot be read: {error.strerror}', file=sys.stderr)
+            picture = read_file(Path(arguments.picture), PICTURE_FILE)
+        except ValueError as error:
+            print(error, file=sys.stderr)
             return 2
-    models = try_models(specs, picture)
+    world = simulated(swarm)[:1] if swarm.simulation else []
+    valid, wrong = validate_nodes([*specs, *world])
+    models = try_models(valid, picture)
     for doubt in models.doubtful:
         print(doubt, file=sys.stderr)
-    wrong = [*_key_problems(swarm, robots), *models.wrong, *try_missions(specs)]
+    wrong += models.wrong
     if wrong:
         print('\n'.join(wrong), file=sys.stderr)
         print(_counted(len(wrong)), file=sys.stderr)
@@ -76,22 +83,6 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _counted(problems: int) -> str:
     return f'{problems} problem{"s" if problems != 1 else ""}'
-
-
-def _key_problems(swarm: Swarm, robots: list[str] | None) -> list[str]:
-    """Return what is wrong with the key files of robots; None: of all."""
-    if not swarm.keys_folder:
-        return []
-    folder = Path(swarm.keys_folder)
-    names = [robot.name for robot in swarm.robots]
-    found = []
-    for name in names if robots is None else robots:
-        try:
-            load_keys(folder, swarm.name, name, names)
-        except KeysError as error:
-            found.append(str(error))
-    # What is wrong with the public file is wrong for every robot.
-    return list(dict.fromkeys(found))
 
 
 def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:

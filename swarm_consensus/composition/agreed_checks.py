@@ -52,18 +52,13 @@ def _has_labels(draft: SwarmDraft, subject: SubjectDraft) -> bool:
     return bool(texts(setting))
 
 
-def _support_can_be_met(draft: SwarmDraft) -> Iterator[Problem]:
+def _support_has_an_effect(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         setting, level = subject.settings.get('support'), _level(draft, subject)
         if setting is None or not setting.value or level is None:
             continue
-        assert isinstance(setting.value, int)
         if level is not Level.AGREED:
             message = f'has no effect with `level: {level.name.lower()}`; leave it out'
-            yield Problem(setting.line, f'{setting.path} {message}')
-        elif setting.value > len(draft.robots) > 0 and 'robots' not in draft.unread:
-            robots = len(draft.robots)
-            message = f'is {setting.value}, must be from 0 to the {robots} robots of the swarm'
             yield Problem(setting.line, f'{setting.path} {message}')
 
 
@@ -101,7 +96,7 @@ def _swarm_is_not_too_large(draft: SwarmDraft) -> Iterator[Problem]:
 
 AGREED_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
     _rules_belong_to_levels,
-    _support_can_be_met,
+    _support_has_an_effect,
     _faults_are_borne,
     _swarm_is_not_too_large,
 )

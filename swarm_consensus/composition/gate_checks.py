@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from swarm_consensus.composition.draft import SwarmDraft
-from swarm_consensus.composition.gate_parameters import GATE_ENABLED, SILENCE_S_MIN
+from swarm_consensus.composition.gate_parameters import GATE_ENABLED
 from swarm_consensus.composition.problems import Problem
 
 
@@ -18,19 +18,4 @@ def _somebody_has_a_gate(draft: SwarmDraft) -> Iterator[Problem]:
         yield Problem(first.line, f'{place} has no effect without `enabled: true`')
 
 
-def _silence_is_long_enough(draft: SwarmDraft) -> Iterator[Problem]:
-    settings = {
-        setting.path: setting
-        for robot in draft.robots
-        if (setting := robot.gate.get('silence')) is not None
-    }
-    for setting in settings.values():
-        if isinstance(setting.value, float) and 0.0 < setting.value < SILENCE_S_MIN:
-            message = f'{setting.value:g} s, must be 0 or at least {SILENCE_S_MIN} s'
-            yield Problem(setting.line, f'{setting.path} is {message}')
-
-
-GATE_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
-    _somebody_has_a_gate,
-    _silence_is_long_enough,
-)
+GATE_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (_somebody_has_a_gate,)

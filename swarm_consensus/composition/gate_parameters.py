@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from swarm_consensus.composition.parameter import Parameter
 
 # Shorter silence would take a busy computer for a dead node.
@@ -46,3 +49,14 @@ VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
         'angular_at_rest', 0.02, 'Likewise, turning.', 'rad/s', minimum=0.0, maximum=1.0
     ),
 )
+
+
+def validate_gate(values: Mapping[str, Any]) -> None:
+    """
+    Validate the parameters of velocity_gate, for the node and for `swarm check`.
+
+    :raises ValueError: with what to change.
+    """
+    silence = values['silence']
+    if 0.0 < silence < SILENCE_S_MIN:
+        raise ValueError(f'silence is {silence:g} s, must be 0 or at least {SILENCE_S_MIN} s')

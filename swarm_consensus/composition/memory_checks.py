@@ -16,14 +16,6 @@ def _somebody_remembers(draft: SwarmDraft) -> Iterator[Problem]:
         yield Problem(min(setting.line for setting in settings), message)
 
 
-def _areas_have_two_corners(draft: SwarmDraft) -> Iterator[Problem]:
-    for kind in draft.memories.values():
-        area = kind.get('private_area')
-        if area is not None and isinstance(area.value, list) and len(area.value) not in (0, 4):
-            message = f'has {len(area.value)} numbers, must have x and y of two opposite corners'
-            yield Problem(area.line, f'{area.path} {message}')
-
-
 def _friends_are_robots(draft: SwarmDraft) -> Iterator[Problem]:
     """See to it that a slip keeps no memories from those who are meant."""
     known = [text(robot.name) for robot in draft.robots]
@@ -39,6 +31,5 @@ def _friends_are_robots(draft: SwarmDraft) -> Iterator[Problem]:
 
 MEMORY_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
     _somebody_remembers,
-    _areas_have_two_corners,
     _friends_are_robots,
 )

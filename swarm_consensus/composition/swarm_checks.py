@@ -1,4 +1,8 @@
-"""Whether the parts of a swarm.yaml will do together; each check looks at one rule."""
+"""
+Checks that the parts of a swarm.yaml fit together; each check looks at one rule.
+
+Do not copy a rule of a node to here: `swarm check` runs the validation of the nodes as well.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +39,6 @@ from swarm_consensus.inference.labels import distinct
 LABEL_LENGTH_MAX = 256
 # Labels of a model that are unknown to its subject; for each the nearest one is looked for.
 STRANGERS_SHOWN_MAX = 10
-
-# What a value batch needs in a frame beside the value itself.
-_FRAME_RESERVE = 2_000
 
 
 def check_draft(draft: SwarmDraft) -> list[Problem]:
@@ -180,22 +181,21 @@ def _classifiers_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
     for node in (node for robot in draft.robots for node in robot.inference):
         path = f'{node.path}.subject'
         if node.detects:
-            for name in ('subject', 'held_out'):
-                setting = node.settings.get(name)
-                if setting is not None and text(setting):
-                    message = 'has no effect with `task: detection`; leave it out'
-                    yield Problem(setting.line, f'{setting.path} {message}')
+            setting = node.settings.get('subject')
+            if setting is not None and text(setting):
+                message = 'has no effect with `task: detection`; leave it out'
+                yield Problem(setting.line, f'{setting.path} {message}')
         elif 'subject' not in node.settings and path not in draft.unread:
             message = 'missing. The subject on which the model gives evidence.'
             yield Problem(node.line, f'{path}: {message}')
 
 
 def _ordered(
-    settings: Settings, section: Section, low: str, high: str, why: str, reserve: float = 0.0
+    settings: Settings, section: Section, low: str, high: str, why: str
 ) -> Iterator[Problem]:
-    """Hold that `low` + `reserve` < or <= `high`; strict where nothing is reserved."""
+    """Check that `low` is less than `high`."""
     small, large = _number(settings, section, low), _number(settings, section, high)
-    if small + reserve <= large if reserve else small < large:
+    if small < large:
         return
     setting = settings.get(low) or settings.get(high)
     if setting is None:  # the defaults agree; a test holds it
@@ -215,39 +215,10 @@ def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
         yield from _ordered(
             robot.consensus,
             CONSENSUS,
-            'heartbeat_ticks',
-            'election_ticks',
-            'heartbeats must be more frequent than elections; 5 to 10 times serves well',
-        )
-        yield from _ordered(
-            robot.consensus,
-            CONSENSUS,
             'presence_period',
             'peer_timeout',
             'signs of life must come more often than robots count as gone',
         )
-        yield from _probes_fit(robot.consensus)
-        yield from _ordered(
-            robot.consensus,
-            CONSENSUS,
-            'value_bytes_max',
-            'frame_bytes_max',
-            f'a frame must hold the largest value and {_FRAME_RESERVE} bytes more',
-            reserve=_FRAME_RESERVE,
-        )
-
-
-def _probes_fit(settings: Settings) -> Iterator[Problem]:
-    timeout = _number(settings, CONSENSUS, 'probe_timeout')
-    period = _number(settings, CONSENSUS, 'probe_period')
-    given = [s for name in ('probe_timeout', 'probe_period') if (s := settings.get(name))]
-    if given and 2 * timeout >= period:
-        message = (
-            f'is {format_number(timeout)} s, must be less than half of probe_period '
-            f'({format_number(period)} s): who is asked for help waits as long again'
-        )
-        place = given[0].path.rpartition('.')[0]
-        yield Problem(max(s.line for s in given), f'{place}.probe_timeout {message}')
 
 
 def _labels_will_do(draft: SwarmDraft) -> Iterator[Problem]:
@@ -346,21 +317,6 @@ def _beliefs_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(own.line, f'{own.path} {message}')
 
 
-def _objects_have_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
-    """Look for the subject that decides what objects are, once for all robots that have it."""
-    labelled = [
-        text(subject.name)
-        for subject in draft.subjects
-        if 'labels' in subject.settings or f'{subject.name.path}.labels' in draft.unread
-    ]
-    for setting in {robot.consensus.get('objects_subject') for robot in draft.robots}:
-        if setting is not None and text(setting) and text(setting) not in labelled:
-            there = listed(labelled) or 'none'
-            hint = did_you_mean(text(setting), labelled) or f'; there are {there}'
-            message = f'is "{text(setting)}", which is no subject with labels{hint}'
-            yield Problem(setting.line, f'{setting.path} {message}')
-
-
 def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
     discovery = draft.network.get('discovery')
     interface = draft.network.get('interface')
@@ -399,19 +355,6 @@ def _peers_unreached(draft: SwarmDraft) -> str:
     return ''
 
 
-def _starts_are_those_of_the_robots(draft: SwarmDraft) -> Iterator[Problem]:
-    starts = draft.simulation.get('starts')
-    if starts is None or not starts.value or 'robots' in draft.unread:
-        return
-    assert isinstance(starts.value, list)
-    if len(starts.value) != 3 * len(draft.robots):
-        message = (
-            f'has {len(starts.value)} numbers; give x, y and yaw of each of '
-            f'{len(draft.robots)} robots'
-        )
-        yield Problem(starts.line, f'{starts.path} {message}')
-
-
 _CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
     _robots_differ,
     _robots_are_alike,
@@ -424,9 +367,7 @@ _CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
     _quorum_can_be_met,
     _deadlines_leave_time,
     _beliefs_have_subjects,
-    _objects_have_a_subject,
     _network_agrees,
-    _starts_are_those_of_the_robots,
     *AGENT_CHECKS,
     *AGREED_CHECKS,
     *FUSED_CHECKS,

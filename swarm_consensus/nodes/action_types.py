@@ -6,6 +6,7 @@ import importlib
 import re
 from typing import Any
 
+from swarm_consensus.composition.topic_names import validate_topic
 from swarm_consensus.missions.registry import RegistryError
 
 _ACTION = re.compile(r'action:([^:]+):(\w+)/action/(\w+)(?: *\{(\w+): *\$token\})?')
@@ -27,6 +28,10 @@ def action_of(entry: str, name: str, found: str) -> tuple[str, Any, str]:
             '{<field>: $token} where a text of the goal is to get the token'
         )
     topic, package, type_name, field = match.groups(default='')
+    try:
+        validate_topic(f"'{entry}'", topic)
+    except ValueError as error:
+        raise RegistryError(str(error)) from None
     try:
         kind = getattr(importlib.import_module(f'{package}.action'), type_name)
     except (ImportError, AttributeError) as error:

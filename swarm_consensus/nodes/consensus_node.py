@@ -9,7 +9,6 @@ thread thinks and publishes by itself, and hands responses back to the executor.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
 from pathlib import Path
 from random import Random, SystemRandom
 import sys
@@ -22,25 +21,14 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from rclpy.subscription import Subscription
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.composition.memory_parameters import (
-    MEMORY_KIND_PARAMETERS,
-    memory_parameter_name,
-)
-from swarm_consensus.composition.stream_parameters import (
-    STREAM_PARAMETERS,
-    stream_parameter_name,
-)
-from swarm_consensus.composition.subject_parameters import (
-    SUBJECT_PARAMETERS,
-    subject_parameter_name,
-)
 from swarm_consensus.nodes.consensus_parts import PARTS
 from swarm_consensus.nodes.consensus_settings import (
     folder_from,
+    named_parameters,
     on_damage_from,
-    robot_from,
     tuned_from,
 )
+from swarm_consensus.nodes.consensus_validation import validate_consensus
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.frame_topics import FrameTopics
 from swarm_consensus.nodes.inbox_topics import expected_receivers
@@ -69,7 +57,6 @@ from swarm_consensus.storage import (
     StorageVersionError,
     open_recovering,
 )
-from swarm_consensus.transport.key_files import KeysError
 from swarm_consensus.transport.keys import Keys
 
 # What is wrong with a storage for good. A lock or a full disk may be gone a moment later.
@@ -113,22 +100,15 @@ class ConsensusNode(ManagedNode):
         values = self._settings.declare(
             p for p in CONSENSUS_PARAMETERS if p.name != 'autostart'
         )
-        for named, keys, name_of in (
-            ('subjects', SUBJECT_PARAMETERS, subject_parameter_name),
-            ('streams', STREAM_PARAMETERS, stream_parameter_name),
-            ('memory_kinds', MEMORY_KIND_PARAMETERS, memory_parameter_name),
-        ):
-            self._settings.declare(
-                replace(key, name=name_of(name, key.name))
-                for name in map(str, values[named])  # type: ignore[arg-type]
-                for key in keys
-            )
+        self._settings.declare(named_parameters(values))
         self._settings.warn_of_unknown()
         try:
-            self._record = record_folder_from(values)
-            config, self._swarm_keys = robot_from(self._settings.values)
-        except (ValueError, KeysError) as error:
+            config, self._swarm_keys = validate_consensus(
+                self._settings.values, self.resolve_topic_name
+            )
+        except ValueError as error:
             raise StartError(str(error)) from None
+        self._record = record_folder_from(values)
         self._create_entities(config)
         self._config = config
         self._configured = settings_of(self._settings.values)

@@ -2,12 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from pathlib import Path
 import re
 from typing import Any
 
-from swarm_consensus.composition.stream_parameters import stream_parameter_name
+from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.composition.memory_parameters import (
+    MEMORY_KIND_PARAMETERS,
+    memory_parameter_name,
+)
+from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS, stream_parameter_name
 from swarm_consensus.composition.subject_parameters import (
     SUBJECT_PARAMETERS,
     subject_parameter_name,
@@ -39,6 +46,23 @@ MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1
 CHUNK_OVERHEAD_BYTES = 500
 
 LEVELS = {'fused': Level.FUSED, 'agreed': Level.AGREED, 'committed': Level.COMMITTED}
+
+
+def named_parameters(values: Mapping[str, Any]) -> Iterator[Parameter]:
+    """Yield the parameters of each subject, stream and memory kind that the values name."""
+    for named, keys, name_of in (
+        ('subjects', SUBJECT_PARAMETERS, subject_parameter_name),
+        ('streams', STREAM_PARAMETERS, stream_parameter_name),
+        ('memory_kinds', MEMORY_KIND_PARAMETERS, memory_parameter_name),
+    ):
+        for name in values.get(named, ()):
+            yield from (replace(key, name=name_of(name, key.name)) for key in keys)
+
+
+def with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of all parameters, as the node has them after it has declared them."""
+    declared = (*CONSENSUS_PARAMETERS, *named_parameters(given))
+    return {each.name: each.default for each in declared} | dict(given)
 
 
 def robot_from(values: Mapping[str, Any]) -> tuple[RuntimeConfig, Keys | None]:

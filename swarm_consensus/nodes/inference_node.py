@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 import itertools
-from pathlib import Path
 import sys
 import time
 from typing import TYPE_CHECKING, Any
@@ -22,7 +21,6 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
-from swarm_consensus.composition.label_files import read_labels
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.inference.adoption import Attempt
 from swarm_consensus.inference.errors import (
@@ -34,7 +32,6 @@ from swarm_consensus.inference.errors import (
     with_model,
 )
 from swarm_consensus.inference.loading import Network, load
-from swarm_consensus.inference.spec import spec_from
 from swarm_consensus.inference.statistics import Counters, Window
 from swarm_consensus.inference.worker import Worker
 from swarm_consensus.nodes.belief_rate import BeliefRate
@@ -43,6 +40,7 @@ from swarm_consensus.nodes.host_addresses import AddressWatch
 from swarm_consensus.nodes.inference_diagnostics import Diagnostics, Report, numbers
 from swarm_consensus.nodes.inference_output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.nodes.inference_status import BLIND, inference_status
+from swarm_consensus.nodes.inference_validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.model_adoption import ModelAdoption, Request
 from swarm_consensus.nodes.model_following import ModelFollowing, accuracy
@@ -59,8 +57,6 @@ DIAGNOSTICS_PERIOD = 1.0  # s
 WARNING_PERIOD = 5.0  # s, between two log lines of trouble
 REMINDER_PERIOD = 300.0  # s, where they are the same
 DIAGNOSTICS_DEPTH = 10
-# Of a label or a subject; longer ones would be refused by every robot.
-TEXT_CHARACTERS_MAX = 256
 
 
 class InferenceNode(ManagedNode):
@@ -98,7 +94,7 @@ class InferenceNode(ManagedNode):
     # -- lifecycle --------------------------------------------------------------------------------
 
     def configure(self) -> None:
-        values = self._with_labels(self._settings.values)
+        values: Mapping[str, Any] = self._settings.values
         self._robot = values['robot'] or self.get_namespace().rsplit('/', 1)[-1]
         if not self._robot:
             raise StartError(
@@ -107,21 +103,12 @@ class InferenceNode(ManagedNode):
             )
         self._detects = values['task'] == 'detection'
         self._subject = '' if self._detects else values['subject']
-        if self._detects and values['held_out']:
-            raise StartError('held_out is for classifiers: leave it out where task is detection')
-        if not self._detects and not self._subject:
-            raise StartError(
-                'subject is empty: set it to what the beliefs are about, or task to detection'
-            )
         self._by_frame = not self._detects and values['subject_from'] == 'frame_id'
-        for text in (self._subject, *values['labels']):
-            if len(text) > TEXT_CHARACTERS_MAX:
-                raise StartError(
-                    f'{text[:40]!r}... has {len(text)} characters; the subject and each of the '
-                    f'labels may have {TEXT_CHARACTERS_MAX}'
-                )
         try:
-            spec = spec_from(values)
+            spec = validate_inference(values)
+        except ValueError as error:
+            raise StartError(str(error)) from None
+        try:
             model = load(spec)
         except ModelError as error:
             raise StartError(with_model(error, str(values['model']))) from error
@@ -145,17 +132,6 @@ class InferenceNode(ManagedNode):
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
         self._tune(values)
         self._say_ready(model)
-
-    def _with_labels(self, values: Mapping[str, Any]) -> Mapping[str, Any]:
-        file = values['labels_file']
-        if not file:
-            return values
-        if values['labels']:
-            raise StartError('labels and labels_file are both set: leave one of them out')
-        try:
-            return {**values, 'labels': read_labels(Path(file))}
-        except ValueError as error:
-            raise StartError(f'labels_file is {file!r}, but {error}') from error
 
     def activate(self) -> None:
         rate = self._rate
@@ -216,8 +192,6 @@ class InferenceNode(ManagedNode):
 
             assert isinstance(model, Detector)
             return DetectionOutput(self, model, self._make_places())
-        if self._settings.values['places'] != 'none':
-            raise StartError('places is for detectors: leave it out, or set task to detection')
         from swarm_consensus.nodes.belief_output import BeliefOutput
 
         return BeliefOutput(self, self._robot, model.spec, self._numbers)

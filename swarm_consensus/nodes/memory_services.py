@@ -18,7 +18,6 @@ from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.sketcher import SketchChange
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.worker import MemorySettings, MemoryWorker
-from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.memory_convert import (
     fill_recall_response,
     memory_from_request,
@@ -59,12 +58,6 @@ class MemoryServices(NodePart):
         config = context.config
         self._failed = context.failed
         self._format_in_force = context.format_in_force
-        can_crop = values['objects'] and values['tracks_camera_info']
-        if values['memory_camera'] and (not can_crop or values['map_from_objects']):
-            raise StartError(
-                'memory_camera needs objects and tracks_camera_info, and a localization other than '
-                'map_from_objects'
-            )
         self._settings = MemorySettings(
             model=str(values['memory_model']),
             rules={kind: _rules(kind, values) for kind in values['memory_kinds']},
@@ -174,11 +167,6 @@ def _rules(kind: str, values: Any) -> KindRules:
     def rule(key: str) -> Any:
         return values[memory_parameter_name(kind, key)]
 
-    if len(rule('private_area')) not in (0, 4):
-        raise StartError(
-            f'{memory_parameter_name(kind, "private_area")}: give x and y of two corners, or '
-            'nothing'
-        )
     return KindRules(
         shared=rule('shared'),
         shared_with=tuple(rule('shared_with')),

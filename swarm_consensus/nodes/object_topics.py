@@ -23,7 +23,6 @@ from vision_msgs.msg import Detection3DArray
 from swarm_consensus.decision.policy import Policies
 from swarm_consensus.memory.sightings import Sightings
 from swarm_consensus.msg import ObjectMap as ObjectMapMessage
-from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.node_part import PartContext
 from swarm_consensus.nodes.object_labels import ObjectLabels
 from swarm_consensus.nodes.object_memory import MAP_FRAME, ObjectMemory
@@ -99,9 +98,6 @@ class ObjectTopics(TrackTopics):
         )
         self._policies = Policies(config.policies)
         self._subject = context.values['objects_subject']
-        policy = self._policies.find(self._subject)
-        if self._subject and (policy is None or not policy.labels):
-            raise StartError(f"objects_subject: there is no subject '{self._subject}' with labels")
         self._labels: ObjectLabels | None = None
         self._decided_due_s = 0.0
         self._objects = self._advertise(Detection3DArray, 'objects', TRACKS)

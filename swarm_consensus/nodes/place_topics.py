@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-import math
 from typing import Any
 
 from builtin_interfaces.msg import Time
@@ -30,7 +29,8 @@ from swarm_consensus.composition.picture_topics import (
     places_topic,
 )
 from swarm_consensus.nodes.camera_topic import camera_taker
-from swarm_consensus.nodes.managed import ManagedNode, StartError
+from swarm_consensus.nodes.inference_validation import heights_from
+from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.matched_subscription import MatchedSubscription
 from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 from swarm_consensus.nodes.perception_diagnostics import PerceptionDiagnostics
@@ -71,30 +71,12 @@ READERS: dict[Way, dict[type, Callable[[bytes], Any]]] = {
 
 
 def settings_from(values: Mapping[str, Any]) -> LocatingSettings:
-    """
-    Return what the parameters of the node say of places.
-
-    :raises StartError: heights that are none.
-    """
-    heights = {}
-    for entry in values['places_heights']:
-        label, _, text = entry.rpartition('=')
-        try:
-            heights[label] = float(text)
-        except ValueError:
-            heights[label] = math.nan
-        if not label or not 0.0 < heights[label] < math.inf:
-            raise StartError(f'places_heights has {entry!r}: write <label>=<m>, as in person=1.7')
-    way = Way(values['places'])
-    if way is Way.SIZE and not heights:
-        raise StartError(
-            'places is size, but places_heights says of no label how tall it is, as in person=1.7'
-        )
+    """Return the settings for places, from validated parameters."""
     return LocatingSettings(
-        way=way,
+        way=Way(values['places']),
         frame=values['places_frame'],
         ground_z=values['places_ground'],
-        heights=heights,
+        heights=heights_from(values),
         rounded=frozenset(values['places_round']),
         noise=Noise(
             depth=values['places_depth_deviation'], camera_turn=values['places_camera_deviation']
@@ -108,7 +90,6 @@ class PlaceTopics:
     Publishes `detections_3d`.
 
     :param values: parameters of the node, by name.
-    :raises StartError: parameters that cannot be used. Nothing is left behind then.
     """
 
     def __init__(self, node: ManagedNode, robot: str, values: Mapping[str, Any]) -> None:

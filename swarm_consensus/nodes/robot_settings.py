@@ -12,16 +12,11 @@ from dataclasses import replace
 from typing import Any
 
 from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
-from swarm_consensus.composition.subject_parameters import (
-    SUBJECT_PARAMETERS,
-    subject_parameter_name,
-)
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.missions import Registry, RegistryError
 from swarm_consensus.missions.registry import named_entry
-from swarm_consensus.nodes.consensus_settings import robot_from
+from swarm_consensus.nodes.consensus_settings import robot_from, with_defaults
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.transport.keys import Keys
@@ -76,17 +71,9 @@ def resized(swarm: Swarm, robots: int) -> Swarm:
 
 
 def _robot(given: Mapping[str, Any]) -> RobotSettings:
-    values = _with_defaults(given)
+    values = with_defaults(given)
     config, keys = robot_from(values)
     return RobotSettings(config, keys, _registry(values))
-
-
-def _with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
-    values = {parameter.name: parameter.default for parameter in CONSENSUS_PARAMETERS}
-    for subject in given.get('subjects', ()):
-        for parameter in SUBJECT_PARAMETERS:
-            values[subject_parameter_name(str(subject), parameter.name)] = parameter.default
-    return values | dict(given)
 
 
 def _registry(values: Mapping[str, Any]) -> Registry:

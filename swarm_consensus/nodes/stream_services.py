@@ -15,13 +15,10 @@ import time
 from typing import TYPE_CHECKING, Any, ClassVar, get_args
 
 from rclpy.clock import Clock, ClockType
-from rclpy.exceptions import InvalidTopicNameException
 from rclpy.timer import Timer
-from rclpy.validate_topic_name import validate_topic_name
 
 from swarm_consensus.composition.stream_parameters import stream_settings
 from swarm_consensus.decision.types import Status
-from swarm_consensus.nodes.managed import StartError
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.offered_qos import qos_text
 from swarm_consensus.nodes.parking import YieldingFuture
@@ -78,13 +75,6 @@ class StreamServices(NodePart):
         # The QoS of the node's own publishers, by topic.
         self._qos: dict[str, str] = {}
         self._played = self._resolved('play')
-        for name, topic in self._played.items():
-            if topic in self._topics:
-                raise StartError(
-                    f'stream.{name}.play: {topic} is captured into the stream '
-                    f'{self._topics[topic][0]}, which would get each message again at each start; '
-                    'play onto another topic'
-                )
         self._audits = bool(context.values['event_streams'])
         self._sees = self._audits and self._config.objects
         self._newest_map: deque[tuple[bytes, int]] = deque(maxlen=1)
@@ -102,15 +92,11 @@ class StreamServices(NodePart):
 
     def _resolved(self, key: str) -> dict[str, str]:
         """Return the full names of the topics that a setting names, by stream."""
-        found = {}
-        for name, settings in self._settings.items():
-            if topic := str(settings[key]):
-                try:
-                    validate_topic_name(topic)
-                except InvalidTopicNameException as error:
-                    raise StartError(f'stream.{name}.{key}: {error}') from None
-                found[name] = self._node.resolve_topic_name(topic)
-        return found
+        return {
+            name: self._node.resolve_topic_name(str(settings[key]))
+            for name, settings in self._settings.items()
+            if settings[key]
+        }
 
     # -- lifecycle --------------------------------------------------------------------------------
 

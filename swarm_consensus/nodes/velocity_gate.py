@@ -22,7 +22,10 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 from std_msgs.msg import String
 
-from swarm_consensus.composition.gate_parameters import SILENCE_S_MIN, VELOCITY_GATE_PARAMETERS
+from swarm_consensus.composition.gate_parameters import (
+    VELOCITY_GATE_PARAMETERS,
+    validate_gate,
+)
 from swarm_consensus.msg import GateState, StopState
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -64,9 +67,11 @@ class VelocityGateNode(ManagedNode):
 
     def configure(self) -> None:
         values: Mapping[str, Any] = self._settings.values
+        try:
+            validate_gate(values)
+        except ValueError as error:
+            raise StartError(str(error)) from None
         silence = values['silence']
-        if 0.0 < silence < SILENCE_S_MIN:
-            raise StartError(f'silence is {silence:g} s, must be 0 or at least {SILENCE_S_MIN} s')
         stamped = {'twist': False, 'twist_stamped': True}.get(values['message'], STAMPED)
         self._silence = silence
         self._gate = VelocityGate(

@@ -25,7 +25,7 @@ from sensor_msgs.msg import BatteryState
 from swarm_consensus.client import AssignedTask, ReportKind, SwarmClient, TaskEnd
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.composition.worker_parameters import NAV_WORKER_PARAMETERS
-from swarm_consensus.composition.works import ARGUMENTS, Way, Work, works_from
+from swarm_consensus.composition.works import ARGUMENTS, Way, Work
 from swarm_consensus.msg import StopState
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -50,6 +50,7 @@ from swarm_consensus.workers.calls import Call
 from swarm_consensus.workers.localization import Localization, Located
 from swarm_consensus.workers.navigator import Navigator
 from swarm_consensus.workers.work_clients import WorkClients
+from swarm_consensus.workers.worker_validation import validate_worker
 
 SECOND = 1_000_000_000
 # While a task is carried out, and else.
@@ -128,12 +129,10 @@ class NavWorker(ManagedNode):
 
     def configure(self) -> None:
         values: Mapping[str, Any] = self._settings.values
-        if values['battery_charged'] < values['battery_reserve']:
-            raise StartError('battery_charged is below battery_reserve: make it higher')
         try:
-            works = works_from(values['works'])
+            works = validate_worker(values)
         except ValueError as error:
-            raise StartError(f'works: {error}') from None
+            raise StartError(str(error)) from None
         self._now_ns = self._steady_clock()
         self._works = {work.capability: work for work in works}
         self._duty = Duty(

@@ -29,7 +29,7 @@ from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETER
 from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.nodes.consensus_parts import track_topics
 from swarm_consensus.nodes.inference_node import InferenceNode
-from swarm_consensus.nodes.managed import ManagedNode, StartError
+from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.place_topics import PlaceTopics, settings_from
 from swarm_consensus.perception.rigid import quaternion
 
@@ -313,5 +313,5 @@ def test_what_is_found_while_the_node_is_cleaned_up_does_no_harm(probe: NodeProb
 
 @pytest.mark.parametrize('heights', [[], ['person'], ['person=tall'], ['=1.7'], ['person=-1']])
 def test_heights_that_are_none_are_refused(heights: list[str]) -> None:
-    with pytest.raises(StartError, match=r'person=1\.7'):
+    with pytest.raises(ValueError, match=r'person=1\.7'):
         settings_from(DEFAULTS | {'places': 'size', 'places_heights': heights})

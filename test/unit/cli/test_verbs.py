@@ -210,7 +210,7 @@ def test_check_says_what_a_detector_is_and_sees(
     assert main(['check', str(good), '--picture', str(picture)]) == 0
     assert 'sees nothing: no JPEG or PNG' in capsys.readouterr().out
     assert main(['check', str(good), '--picture', 'missing.png']) == 2
-    assert 'missing.png cannot be read' in capsys.readouterr().err
+    assert 'missing.png: No such file' in capsys.readouterr().err
 
 
 def test_check_names_a_missing_provider_and_a_guess(
@@ -329,7 +329,7 @@ def test_check_says_which_keys_are_missing(
     assert main(['check', str(signing)]) == 2
     captured = capsys.readouterr()
     assert captured.out == ''
-    assert captured.err.startswith(f'{keys}: there is no such folder; make the keys of the swarm')
+    assert f' more: {keys}: there is no such folder; make the keys of the swarm' in captured.err
     assert captured.err.endswith('\n1 problem\n')
     assert main(['keys', str(signing)]) == 0
     capsys.readouterr()
@@ -337,8 +337,8 @@ def test_check_says_which_keys_are_missing(
     (keys / 'c.key').chmod(0o644)
     assert main(['check', str(signing)]) == 2
     lines = capsys.readouterr().err.splitlines()
-    assert lines[0].startswith(f'{keys}/b.key: is not there; copy it from the folder')
-    assert lines[1].startswith(f'{keys}/c.key: is open to others (mode 0644)')
+    assert lines[0].startswith(f'b/consensus_node: {keys}/b.key: is not there; copy it from the')
+    assert lines[1].startswith(f'c/consensus_node: {keys}/c.key: is open to others (mode 0644)')
     assert lines[2:] == ['2 problems']
     # On a robot only its own file is.
     assert main(['check', str(signing), '--robot', 'a']) == 0

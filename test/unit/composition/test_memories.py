@@ -28,7 +28,6 @@ def test_rules_are_parameters_of_the_node() -> None:
             HEAD.replace('memory: true', 'weight: 2') + '  note: {shared: false}\n',
             'swarm.yaml:5: memories: have no effect without',
         ),
-        (HEAD + '  note: {private_area: [0, 1]}\n', 'swarm.yaml:5: .*has 2 numbers'),
         (
             HEAD + '  note: {shared_with: [Scout]}\n',
             'no robot "Scout"; did you mean "scout"',

@@ -70,7 +70,6 @@ def test_it_becomes_a_process_of_its_own_module(tmp_path: Path) -> None:
         ('{seeds: 1}', 'simulation.seeds: unknown key; did you mean "seed"?'),
         ('{objects: 99}', 'simulation.objects is 99'),
         ('{robots: [a]}', 'simulation.robots: is not set here; it follows from `robots`'),
-        ('{starts: [1, 2, 3]}', 'simulation.starts has 3 numbers; give x, y and yaw of each of 2'),
     ],
 )
 def test_a_wrong_section_is_said_with_its_line(simulation: str, why: str) -> None:

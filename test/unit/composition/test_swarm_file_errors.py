@@ -156,11 +156,6 @@ CASES = {
         'swarm: team\nrobots:\n  - name: a\n    namespase: b\nsubjects: {sign: {}}\n',
         'swarm.yaml:4: robots[0].namespase: unknown key; did you mean "namespace"?',
     ),
-    'a probe without time for help': (
-        with_section('consensus: {probe_timeout: 0.3}\n'),
-        'swarm.yaml:5: consensus.probe_timeout is 0.3 s, must be less than half of probe_period '
-        '(0.5 s): who is asked for help waits as long again',
-    ),
     'unknown topic': (
         with_section('topics: {decisions: /d}\n'),
         'swarm.yaml:5: topics.decisions: unknown key; did you mean "decision"?',
@@ -419,26 +414,10 @@ CASES = {
         'swarm.yaml:6: subjects.sign.settle is 2 s, deadline is 1 s; '
         'the deadline must leave time to settle',
     ),
-    'heartbeat slower than election': (
-        with_section('consensus: {heartbeat_ticks: 30}\n'),
-        'swarm.yaml:5: consensus.heartbeat_ticks is 30 ticks, election_ticks is 30 ticks; '
-        'heartbeats must be more frequent than elections; 5 to 10 times serves well',
-    ),
-    'heartbeat of one robot': (
-        'swarm: team\nrobots:\n  - a\n  - name: b\n    consensus:\n      election_ticks: 4\n'
-        'subjects: {sign: {}}\n',
-        'swarm.yaml:6: robots[1].consensus.heartbeat_ticks is 5 ticks, election_ticks is 4 '
-        'ticks; heartbeats must be more frequent than elections; 5 to 10 times serves well',
-    ),
     'presence rarer than the timeout': (
         with_section('consensus: {peer_timeout: 0.2}\n'),
         'swarm.yaml:5: consensus.presence_period is 0.5 s, peer_timeout is 0.2 s; '
         'signs of life must come more often than robots count as gone',
-    ),
-    'value larger than a frame': (
-        with_section('consensus: {value_bytes_max: 64 kB}\n'),
-        'swarm.yaml:5: consensus.value_bytes_max is 64000 bytes, frame_bytes_max is 60000 bytes; '
-        'a frame must hold the largest value and 2000 bytes more',
     ),
     'one label': (
         'swarm: team\nrobots: 2\nsubjects:\n  sign: {labels: [stop]}\n',
@@ -598,10 +577,6 @@ CASES = {
     'support at another level': (
         with_policy('support: 2'),
         'swarm.yaml:6: subjects.sign.support has no effect with `level: committed`; leave it out',
-    ),
-    'support larger than the swarm': (
-        with_policy('level: agreed\n    support: 4'),
-        'swarm.yaml:7: subjects.sign.support is 4, must be from 0 to the 3 robots of the swarm',
     ),
     'n = 3f': (
         with_section('consensus: {agreed_faults: byzantine, agreed_faults_max: 1}\n'),

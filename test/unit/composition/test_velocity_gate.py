@@ -25,16 +25,9 @@ def test_robots_have_a_gate_if_the_file_says_so() -> None:
     assert some == {'/a/velocity_gate': {'silence': 0.0}, '/b/velocity_gate': {'silence': 2.0}}
 
 
-@pytest.mark.parametrize(
-    ('settings', 'problem'),
-    [
-        ('silence: 2 s', 'velocity_gate has no effect without `enabled: true`'),
-        ('enabled: true, silence: 0.1 s', 'silence is 0.1 s, must be 0 or at least 0.3 s'),
-    ],
-)
-def test_a_gate_that_would_not_run_is_refused(settings: str, problem: str) -> None:
-    with pytest.raises(SwarmFileError, match=problem):
-        gates(f'robots: 2\nvelocity_gate: {{{settings}}}\n')
+def test_a_gate_that_would_not_run_is_refused() -> None:
+    with pytest.raises(SwarmFileError, match='velocity_gate has no effect without `enabled: true`'):
+        gates('robots: 2\nvelocity_gate: {silence: 2 s}\n')
 
 
 def test_a_gate_takes_the_velocities_of_the_simulated_world() -> None:

@@ -59,7 +59,6 @@ def test_simulated_robots_with_a_worker_know_where_they_are() -> None:
     [
         ('worker: nav3', 'did you mean "nav2"'),
         ('worker: {speed: 0.3}', 'worker has no effect without `type: nav2`'),
-        ('worker: {type: nav2, works: [pick]}', "'pick': write <capability>=action:"),
         ('worker: {type: nav2, robot: a}', 'it follows from `robots`'),
     ],
 )

@@ -1,0 +1,81 @@
+"""
+Validates the parameters of inference_node, for the node and for `swarm check`. Needs no ROS.
+
+A rule that keeps the node from starting belongs here. Errors are ValueError, with what to change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+import math
+from pathlib import Path
+from typing import Any
+
+from swarm_consensus.composition.label_files import read_labels
+from swarm_consensus.composition.picture_topics import camera_info_topic, places_topic
+from swarm_consensus.composition.topic_names import validate_topic
+from swarm_consensus.inference.errors import ModelError, with_model
+from swarm_consensus.inference.spec import Spec, spec_from
+
+# Every robot refuses a longer label or subject.
+TEXT_CHARACTERS_MAX = 256
+
+
+def validate_inference(values: Mapping[str, Any]) -> Spec:
+    """Return how the model is to be loaded."""
+    labels = _labels_from(values)
+    detects = values['task'] == 'detection'
+    if detects and values['held_out']:
+        raise ValueError('held_out is for classifiers: leave it out where task is detection')
+    if not detects and not values['subject']:
+        raise ValueError(
+            'subject is empty: set it to what the beliefs are about, or task to detection'
+        )
+    for text in ('' if detects else values['subject'], *labels):
+        if len(text) > TEXT_CHARACTERS_MAX:
+            raise ValueError(
+                f'{text[:40]!r}... has {len(text)} characters; the subject and each of the '
+                f'labels may have {TEXT_CHARACTERS_MAX}'
+            )
+    try:
+        spec = spec_from({**values, 'labels': labels})
+    except ModelError as error:
+        raise ValueError(with_model(error, str(values['model']))) from None
+    validate_topic('topic', values['topic'])
+    if values['places'] != 'none':
+        if not detects:
+            raise ValueError('places is for detectors: leave it out, or set task to detection')
+        heights_from(values)
+        validate_topic('places_topic', places_topic(values))
+        validate_topic('places_camera_info', camera_info_topic(values))
+    return spec
+
+
+def _labels_from(values: Mapping[str, Any]) -> list[str]:
+    file = values['labels_file']
+    if not file:
+        return list(values['labels'])
+    if values['labels']:
+        raise ValueError('labels and labels_file are both set: leave one of them out')
+    try:
+        return list(read_labels(Path(file)))
+    except ValueError as error:
+        raise ValueError(f'labels_file is {file!r}, but {error}') from None
+
+
+def heights_from(values: Mapping[str, Any]) -> dict[str, float]:
+    """Return the heights of objects in metres, by label."""
+    heights = {}
+    for entry in values['places_heights']:
+        label, _, text = entry.rpartition('=')
+        try:
+            heights[label] = float(text)
+        except ValueError:
+            heights[label] = math.nan
+        if not label or not 0.0 < heights[label] < math.inf:
+            raise ValueError(f'places_heights has {entry!r}: write <label>=<m>, as in person=1.7')
+    if values['places'] == 'size' and not heights:
+        raise ValueError(
+            'places is size, but places_heights says of no label how tall it is, as in person=1.7'
+        )
+    return heights
