@@ -38,6 +38,8 @@ THICKNESS, THICKNESS_NOISE = 0.95, 0.3
 EDGE_SHARE = 0.02
 # So near to the edge of the picture a thing may go on beyond it; and by how much, in sides.
 BORDER_PX, CUT_SHARE = 1.5, 0.4
+# A box at the border is only a strip of its object if it covers less than this share of the image.
+STRIP_SHARE = 0.2
 # Larger errors are no ellipsoid any more: near the horizon a place reaches to infinity.
 DISTANCE_ERROR_MAX = 0.3
 # Of any place: no calibration is better.
@@ -311,6 +313,7 @@ def _locate(
     for number, box in enumerate(boxes):
         try:
             _check_box(view, box)
+            _check_not_a_strip(view, box)
             measured[number] = measure(number, box)
         except PerceptionError as error:
             answers[number] = error
@@ -333,6 +336,25 @@ def _check_box(view: CameraView, box: Floats) -> None:
         )
 
 
+def _at_border(view: CameraView, boxes: Floats) -> Flags:
+    """Return the edges of boxes (..., 4) beyond which the image ends."""
+    size = np.tile([view.camera.width, view.camera.height], 2)
+    return np.asarray(np.minimum(boxes, size - boxes) < BORDER_PX)
+
+
+def _check_not_a_strip(view: CameraView, box: Floats) -> None:
+    """
+    Refuse an object of which most may be outside the image.
+
+    A strip does not show how large the rest is. It would be located at the rim of the object, with
+    the small error of a small object, and become a second track.
+    """
+    shares = (box[2:] - box[:2]) / (view.camera.width, view.camera.height)
+    cut = _at_border(view, box).reshape(2, 2).any(axis=0)
+    if (cut & (shares < STRIP_SHARE)).any():
+        raise PerceptionError('cut_off', 'only a narrow strip of the object is in the image')
+
+
 def _vary(
     view: CameraView,
     boxes: Floats,
@@ -349,8 +371,7 @@ def _vary(
     """
     sides = np.tile(boxes[:, 2:] - boxes[:, :2], 2)
     edges = np.hypot(noise.box_px, EDGE_SHARE * sides)
-    size = np.tile([view.camera.width, view.camera.height], 2)
-    cut = hidden | (np.minimum(boxes, size - boxes) < BORDER_PX)
+    cut = hidden | _at_border(view, boxes)
     edges = np.where(cut, np.hypot(edges, CUT_SHARE * sides), edges)
     others = np.tile([THICKNESS_NOISE, *[noise.camera_turn] * 3], (len(boxes), 1))
     values, of_values, thickness = np.array(

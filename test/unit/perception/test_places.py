@@ -15,6 +15,7 @@ from swarm_testing.seen_things import (
     Ball,
     Cone,
     Thing,
+    all_rays,
     box_of,
     camera_at,
     depth_of,
@@ -203,9 +204,33 @@ def test_depth_errors_grow_with_the_square_of_the_distance():
 
 def test_a_thing_that_the_picture_cuts_off_is_less_certain():
     depth = DepthPicture(np.full((480, 640), 3.0), 1.0)
-    boxes = np.array([[5.0, 200.0, 65.0, 280.0], [0.0, 200.0, 60.0, 280.0]])
+    boxes = np.array([[5.0, 200.0, 155.0, 280.0], [0.0, 200.0, 150.0, 280.0]])
     one, other = from_depth(camera_at(0.35, 0.1), boxes, depth, NOISE)
     assert np.trace(other.covariance) > 1.3 * np.trace(one.covariance)
+
+
+@pytest.mark.parametrize('side', [-1.0, 1.0])
+@pytest.mark.parametrize('shape', [Ball, Cone])
+def test_an_object_that_leaves_the_image_is_not_located_at_its_rim(shape, side):
+    """The last visible strip of an object must not look like a second object beside it."""
+    thing = shape(np.array([1.5, 0.0, 0.25]), np.full(3, 0.25), 0.0, True)
+    errors, counters = [], set()
+    for yaw in np.arange(0.3, 0.9, 0.03):
+        view = camera_at(0.35, 0.1, side * yaw)
+        rays = all_rays()[::4, ::4] @ view.pose.rotation.T
+        hits = thing.hit(view.pose.translation, rays.reshape(-1, 3)).reshape(rays.shape[:2])
+        y, x = np.nonzero(np.isfinite(hits))
+        if not x.size:
+            break
+        box = 4.0 * np.array([x.min(), y.min(), x.max() + 1, y.max() + 1])
+        depth = DepthPicture(depth_of(view, thing, box, 4.0), 1.0)
+        (answer,) = from_depth(view, box[None], depth, NOISE)
+        if isinstance(answer, Place):
+            errors.append(np.linalg.norm(answer.position - thing.centre))
+        else:
+            counters.add(answer.counter)
+    assert len(errors) > 5 and max(errors) < 0.2, np.round(errors, 2)
+    assert counters == {'cut_off'}
 
 
 def reason(way: str, box: list[float], view: CameraView | None = None, value: float = 2.0) -> str:
@@ -252,6 +277,8 @@ def test_a_box_that_is_none_is_refused(way, box):
         ('ground', [300.0, 100.0, 360.0, 202.0], 0.0, 'no_place|too_uncertain'),
         ('ground', [300.0, 200.0, 360.0, 480.0], 0.0, 'cut_off'),
         ('size', [300.0, 0.0, 360.0, 300.0], 1.7, 'cut_off'),
+        ('depth', [300.0, 0.0, 360.0, 20.0], 2.0, 'cut_off: only a narrow strip'),
+        ('ground', [0.0, 200.0, 20.0, 300.0], 0.0, 'cut_off: only a narrow strip'),
         ('size', GOOD_BOX, float('nan'), 'no_size'),
         ('size', [300.0, 200.0, 302.0, 203.0], 1.7, 'too_uncertain'),
     ],
