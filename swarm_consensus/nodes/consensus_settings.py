@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from importlib.util import find_spec
 from pathlib import Path
 import re
 from typing import Any
@@ -292,6 +293,8 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     files = [str(file) for file in values['model_files']]
     if not names:
         return ()
+    if find_spec('onnx') is None:
+        raise ValueError('sharing a model needs onnx: pip install onnx')
     # Only robots that share a model need what reads it.
     from swarm_consensus.inference.errors import ModelError
     from swarm_consensus.inference.initializers import Blueprint

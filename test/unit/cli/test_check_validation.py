@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+import sys
 
 import pytest
 
@@ -47,3 +48,14 @@ def test_settings_that_a_node_refuses_are_reported_once(
     errors = capsys.readouterr().err
     assert problem in errors
     assert errors.endswith('\n1 problem\n')
+
+
+def test_sharing_a_model_without_onnx_is_reported(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / 'm.onnx').touch()
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(f'swarm: team\nrobots: 1\n{DETECTOR}exchange: signs}}]\n')
+    monkeypatch.setitem(sys.modules, 'onnx', None)
+    assert main(['check', str(file)]) == 2
+    assert 'consensus_node: sharing a model needs onnx' in capsys.readouterr().err
