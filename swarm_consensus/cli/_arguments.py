@@ -19,6 +19,22 @@ class Parser(argparse.ArgumentParser):
         self._negative_number_matcher = re.compile(r'-\.?\d')
         # Python 3.14 colours the help, and `escaped_output` would show the codes as text.
         self.color = False
+        # An argument without a type is text.
+        self.register('type', None, _text)
+
+
+def _text(text: str) -> str:
+    # Python reads bytes that are not UTF-8 as surrogates.
+    if re.search('[\ud800-\udfff]', text):
+        raise argparse.ArgumentTypeError(
+            f'{text!r} is not valid UTF-8; check the encoding of the terminal or script'
+        )
+    return text
+
+
+def file_name(text: str) -> str:
+    """Return a path as it was typed. Unlike text, it may have bytes that are not UTF-8."""
+    return text
 
 
 def quantity(unit: str) -> Callable[[str], float]:

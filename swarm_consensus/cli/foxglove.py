@@ -6,6 +6,7 @@ import argparse
 from pathlib import Path
 import sys
 
+from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._printing import print_json
 from swarm_consensus.composition.foxglove import foxglove_json
 from swarm_consensus.composition.problems import SwarmFileError
@@ -14,7 +15,7 @@ from swarm_consensus.composition.swarm_file import load_swarm
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='the swarm.yaml')
     parser.add_argument('-o', '--output', type=Path, help='a .json file (default: print it)')
 
 

@@ -7,6 +7,7 @@ import os
 from pathlib import Path
 import sys
 
+from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
@@ -25,9 +26,10 @@ DEFAULT_FOLDER = 'keys'
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='the swarm.yaml')
     parser.add_argument(
         '--out',
+        type=file_name,
         metavar='DIR',
         help='folder for the files (default: `keys: {folder: ...}` of the swarm.yaml, or '
         f'{DEFAULT_FOLDER}/ beside it)',

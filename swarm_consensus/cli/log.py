@@ -14,6 +14,7 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._kafka import kafka_target
 from swarm_consensus.cli._printing import escaped, print_json
@@ -54,7 +55,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     for below in (tail, read):
         below.add_argument('--count', type=int, default=0, help='end after so many records')
         below.add_argument('--json', action='store_true', help='print each record as JSON')
-    export.add_argument('target', help='a new file, or kafka://HOST:PORT/TOPIC')
+    export.add_argument('target', type=file_name, help='a new file, or kafka://HOST:PORT/TOPIC')
     export.add_argument('--follow', action='store_true', help='Kafka: go on with new records')
     export.add_argument('--json', action='store_true', help='Kafka: send each record as JSON')
     for below in (tail, read, export):

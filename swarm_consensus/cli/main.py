@@ -50,6 +50,8 @@ def _run(given: list[str]) -> int:
     parser.add_argument(
         '--version', action='store_true', help='show the versions of this package and of ROS'
     )
+    if any('\0' in word for word in given):
+        parser.error('an argument has a NUL, which neither ROS nor a file name can carry')
     if given[:1] == ['--version']:
         # Imported late, like the verbs, so that other commands start quickly.
         from swarm_consensus.cli._version import version_lines

@@ -67,5 +67,9 @@ def run(arguments: argparse.Namespace) -> int:
                 print(f'http://127.0.0.1:{arguments.port}/mcp', flush=True)
                 await server.run_streamable_http_async(host='127.0.0.1', port=arguments.port)
 
-    asyncio.run(serve())
+    try:
+        asyncio.run(serve())
+    except ValueError as error:
+        print(error, file=sys.stderr)
+        return 1
     return 0

@@ -9,6 +9,7 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._printing import escaped
 from swarm_consensus.feed.formats import format_of
 
@@ -32,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'robots in place of recordings',
     )
     parser.add_argument(
-        '--keys', help='folder with the keys of the robot, if it has moved'
+        '--keys', type=file_name, help='folder with the keys of the robot, if it has moved'
     )
     parser.add_argument('--quiet', action='store_true', help='do not print the decisions')
 

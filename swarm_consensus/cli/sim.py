@@ -10,7 +10,7 @@ import sys
 import tempfile
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import seconds
+from swarm_consensus.cli._arguments import file_name, seconds
 
 if TYPE_CHECKING:
     from swarm_consensus.composition.swarm import Swarm
@@ -20,6 +20,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
         'file',
+        type=file_name,
         nargs='?',
         help='run the robots of this swarm.yaml (default: a search with cameras)',
     )
@@ -38,7 +39,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--gui', action='store_true', help="with --gazebo: open Gazebo's window")
     for name, what in (('world', 'SDF world'), ('model', 'SDF robot'), ('bridge', 'bridge YAML')):
-        parser.add_argument(f'--{name}', default='', help=f'with FILE --gazebo: your own {what}')
+        parser.add_argument(
+            f'--{name}', type=file_name, default='', help=f'with FILE --gazebo: your own {what}'
+        )
     parser.add_argument(
         '--animation', type=Path, help='with --gazebo and no file: record the search as this GIF'
     )

@@ -74,7 +74,7 @@ async def _tell_all(robots: list[str], stop: bool, timeout: float) -> list[Fleet
             async with SwarmClient.connect(robot) as client:
                 ask = client.fleet.stop if stop else client.fleet.motion
                 return await ask(timeout=timeout)
-        except SwarmClientError as error:
+        except (SwarmClientError, ValueError) as error:
             return FleetMotion(False, str(error))
 
     return await asyncio.gather(*map(tell, robots))
@@ -146,7 +146,7 @@ async def _release(robots: list[str], arguments: argparse.Namespace) -> int:
             async with SwarmClient.connect(robot) as client:
                 answer = await client.fleet.release(stops, alone=alone, timeout=arguments.timeout)
                 guest = answer.status is Status.REFUSED and (await client.status()).guest
-        except SwarmClientError as error:
+        except (SwarmClientError, ValueError) as error:
             failed.append(str(error))
             return
         released.update(answer.stops)

@@ -16,7 +16,7 @@ import tempfile
 import threading
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli._arguments import seconds
+from swarm_consensus.cli._arguments import file_name, seconds
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
 from swarm_consensus.composition import middleware
@@ -45,7 +45,7 @@ _OVER = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
-    parser.add_argument('file', help='the swarm.yaml')
+    parser.add_argument('file', type=file_name, help='the swarm.yaml')
     parser.add_argument(
         '--robots', help='run only these robots, joined by commas (default: all)'
     )

@@ -24,7 +24,8 @@ from swarm_consensus.client.calls import FirstMessageCall, FoundCall, GoalCall, 
 from swarm_consensus.client.discovery import robots_there
 from swarm_consensus.client.errors import RobotNotFoundError
 from swarm_consensus.client.failover import Robots, watch_robots
-from swarm_consensus.client.given import maker
+from swarm_consensus.client.given import maker, namespace_of
+from swarm_consensus.client.limits import refusal
 from swarm_consensus.client.loops import NodeLoop
 from swarm_consensus.client.open_calls import Calls
 from swarm_consensus.client.polling_future import PollingFuture
@@ -45,7 +46,7 @@ class RobotConnection:
     """
     The connection to a robot; the parameters are those of `SwarmClient`.
 
-    :raises ValueError: both robot and namespace are given.
+    :raises ValueError: both robot and namespace are given, or a name is invalid.
     :ivar node: whose entities are used.
     :ivar robots: those that may be asked.
     :ivar topics: of the one that is asked.
@@ -69,7 +70,7 @@ class RobotConnection:
         names = (robot,) if isinstance(robot, str) else tuple(dict.fromkeys(robot))
         if not all(names) and names != ('',):
             raise ValueError(f'the name of a robot is empty in {list(names)}')
-        found = [f'/{(namespace or name).strip("/")}' for name in names if namespace or name]
+        found = [namespace_of(namespace or name) for name in names if namespace or name]
         self.node = node
         self.robots = Robots(found or [node.get_namespace()])
         self.group = MutuallyExclusiveCallbackGroup()
@@ -118,7 +119,7 @@ class RobotConnection:
         anywhere: bool = True,
     ) -> PollingFuture[T]:
         """
-        Ask a service.
+        Ask a service. A request past a size limit is not sent: its result is a refusal.
 
         :param kind: its type.
         :param request: a message, whose `timeout` is set where it has one; or a function that makes
@@ -132,6 +133,9 @@ class RobotConnection:
         """
         self.check_open()
         make = maker(request, timeout)
+        refused = refusal(kind, make(timeout) if callable(request) else request)
+        if refused is not None:
+            return self._completed(convert(refused))
         return self._calls.start(
             ServiceCall(
                 self._chooser(kind, name, anywhere),
@@ -280,9 +284,12 @@ class RobotConnection:
                 type(message), self._prefix + name, qos
             )
         publisher.publish(message)
-        published: PollingFuture[None] = PollingFuture(self.node)
-        published.set_result(None)
-        return published
+        return self._completed(None)
+
+    def _completed(self, result: T) -> PollingFuture[T]:
+        future: PollingFuture[T] = PollingFuture(self.node)
+        future.set_result(result)
+        return future
 
     # -- watching -----------------------------------------------------------------------------
 

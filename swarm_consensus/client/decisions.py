@@ -9,7 +9,7 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.action import Decide
 from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.client.from_now import FromNow
-from swarm_consensus.client.given import octets
+from swarm_consensus.client.given import carried, octets
 from swarm_consensus.client.in_force import InForce, watch_chosen
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
@@ -213,7 +213,7 @@ class DecisionMethods(ClientMethods):
     ) -> Watch:
         connection = self._connection
         connection.check_open()
-        chosen = DecisionFilter(subject, answered_only)
+        chosen = DecisionFilter(carried(subject), answered_only)
         wants = chosen.concerns if past is None else chosen.wants
         known = connection.known(decision_from, 'a decision')
 

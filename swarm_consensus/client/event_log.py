@@ -33,6 +33,7 @@ from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.client.twins import Twin, asked, awaited, unchanged
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.matched_subscription import type_name
+from swarm_consensus.nodes.message_fields import utf8
 from swarm_consensus.nodes.stream_convert import page_from_response
 from swarm_consensus.protocols.event_log.records import Page
 from swarm_consensus.srv import AppendRecords, ReadRecords
@@ -160,7 +161,7 @@ class EventLog(ClientMethods):
         Write a record, or several together; they are on the disk of the robot when it answers.
 
         :param data: bytes, a text, a ROS message, or a dict, which is written as JSON; or a list of
-            these, all of one kind.
+            these, all of one kind. Data and keys have at most 64 MiB together.
         :param key: what the record is about; for several records a list.
         :param producer: name under which your program numbers its records, to write each once also
             if it is started again. Wait for each answer before the next append.
@@ -316,7 +317,7 @@ def _encoded(data: Data) -> tuple[bytes, str, str]:
     if isinstance(data, bytes | bytearray | memoryview):
         return bytes(data), '', ''
     if isinstance(data, str):
-        return data.encode(), '', ''
+        return utf8(data), '', ''
     if isinstance(data, Mapping):
         return json.dumps(data).encode(), 'json', ''
     if hasattr(data, 'get_fields_and_field_types'):
@@ -327,6 +328,8 @@ def _encoded(data: Data) -> tuple[bytes, str, str]:
 def _read_request(
     stream: str, offset: int | None, since: float | None, new: bool, count_max: int, wait: float
 ) -> ReadRecords.Request:
+    if not stream:
+        raise ValueError('the name of the stream is empty; list() returns all streams')
     request = ReadRecords.Request(stream=carried(stream), count_max=count_max, wait=wait)
     if offset is not None:
         request.begin, request.offset = ReadRecords.Request.OFFSET, offset

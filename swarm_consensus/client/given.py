@@ -4,26 +4,53 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Callable
+import json
+import re
 from typing import Any
 
-from swarm_consensus.nodes.message_fields import fit
+from swarm_consensus.nodes.message_fields import check_text, fit, utf8
+
+_NAMESPACE = re.compile(r'/|(/[A-Za-z_][A-Za-z0-9_]*)+')
 
 
-def carried(key: str) -> str:
+def carried(text: str) -> str:
     """
-    Return a key.
+    Return a text for a string field.
 
     :raises ValueError: it would not arrive as it is: ROS cuts strings at NUL, and encodes to UTF-8.
     """
-    if '\0' in key:
-        raise ValueError(f'the key {key!r} has a NUL, which ROS strings cannot carry')
-    key.encode('utf-8')
-    return key
+    check_text(text)
+    return text
+
+
+def namespace_of(name: str) -> str:
+    """
+    Return the absolute namespace for the name or the namespace of a robot.
+
+    :raises ValueError: ROS would refuse it, or cut it at a NUL and so reach another robot.
+    """
+    namespace = f'/{name.strip("/")}'
+    if not _NAMESPACE.fullmatch(namespace):
+        raise ValueError(
+            f'{name!r} is not a valid robot name or namespace; use ASCII letters, digits and `_`, '
+            'and do not begin with a digit'
+        )
+    return namespace
+
+
+def json_of(value: object) -> str:
+    """
+    Return a value as JSON for a mission.
+
+    :raises ValueError: a text in it is not valid Unicode, so the mission could not pass it on.
+    """
+    utf8(json.dumps(value, ensure_ascii=False))
+    return json.dumps(value)
 
 
 def octets(value: bytes | str) -> array[int]:
     """Return a value, which is opaque to the swarm; a text as UTF-8."""
-    return array('B', value.encode() if isinstance(value, str) else value)
+    return array('B', utf8(value) if isinstance(value, str) else value)
 
 
 def maker(given: Any, timeout: float) -> Callable[[float], Any]:

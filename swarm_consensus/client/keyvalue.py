@@ -15,6 +15,7 @@ from swarm_consensus.client.keyvalue_values import (
     key_change_from,
     key_range_from,
 )
+from swarm_consensus.client.limits import with_size
 from swarm_consensus.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
 from swarm_consensus.client.loops import Job
 from swarm_consensus.client.methods import ClientMethods
@@ -148,14 +149,14 @@ class KeyValueMethods(ClientMethods):
             change.expected_version = version
         for key, change in changes.items():
             change.key = carried(key)
+        request = Transaction.Request(
+            operations=list(changes.values()), request_id=self._connection.request_id(request_id)
+        )
         return self._connection.ask(
             Transaction,
             'transaction',
-            Transaction.Request(
-                operations=list(changes.values()),
-                request_id=self._connection.request_id(request_id),
-            ),
-            convert=key_change_from,
+            request,
+            convert=lambda response: key_change_from(with_size(request, response)),
             otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )
@@ -168,7 +169,7 @@ class KeyValueMethods(ClientMethods):
             KeyValue,
             'key_value',
             request,
-            convert=key_change_from,
+            convert=lambda response: key_change_from(with_size(request, response)),
             otherwise=lambda why: KeyChange(Status.UNKNOWN, f'{why}; it may yet be done'),
             timeout=timeout,
         )
@@ -317,7 +318,7 @@ class KeyValueMethods(ClientMethods):
         prefix: str,
         from_index: int,
     ) -> Watch:
-        chosen = KeyEventFilter(prefix, from_index)
+        chosen = KeyEventFilter(carried(prefix), from_index)
         convert = self._connection.known(chosen.take, 'a change of a key')
         receive = as_subscription(callback, convert)
         return self._connection.listen(

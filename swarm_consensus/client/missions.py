@@ -15,6 +15,7 @@ from swarm_consensus.action import RunMission
 from swarm_consensus.client.calls import LastingGoalCall
 from swarm_consensus.client.errors import SwarmClientError
 from swarm_consensus.client.follow import followed
+from swarm_consensus.client.given import carried, json_of
 from swarm_consensus.client.loops import Loop, race
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.mission_pages import MissionPages
@@ -64,7 +65,7 @@ class MissionMethods(ClientMethods):
         """
         operation = ChangeMission.Request.BEGIN
         return self._change_mission(
-            operation, mission, name, json.dumps(input), timeout, request_id
+            operation, mission, name, json_of(input), timeout, request_id
         )
 
     def run_mission(
@@ -96,7 +97,7 @@ class MissionMethods(ClientMethods):
         if not timeout > 0:
             raise ValueError(f'timeout is {timeout} s, must be greater than 0')
         goal = RunMission.Goal(
-            mission=mission, name=name, input=json.dumps(input), timeout=float(begin_timeout)
+            mission=mission, name=name, input=json_of(input), timeout=float(begin_timeout)
         )
         return self._play(_run, goal, input, timeout, on_progress)
 
@@ -156,7 +157,7 @@ class MissionMethods(ClientMethods):
         """Send a signal to a mission; it arrives once for each request id."""
         operation = ChangeMission.Request.SIGNAL
         return self._change_mission(
-            operation, mission, name, json.dumps(payload), timeout, request_id
+            operation, mission, name, json_of(payload), timeout, request_id
         )
 
     def cancel_mission(
@@ -205,7 +206,7 @@ class MissionMethods(ClientMethods):
         return self._connection.ask(
             QueryMission,
             'query_mission',
-            QueryMission.Request(mission=mission, query=query, argument=json.dumps(argument)),
+            QueryMission.Request(mission=mission, query=query, argument=json_of(argument)),
             convert=convert,
             otherwise=lambda why: MissionAnswer(None, why),
             timeout=timeout,
@@ -236,6 +237,8 @@ class MissionMethods(ClientMethods):
         self, mission: str, *, history_from: int = 1, count_max: int = 1000, timeout: float = 5.0
     ) -> PollingFuture[MissionList]:
         """Read one mission, and its history from the event `history_from` on."""
+        if not mission:
+            raise ValueError('the name of the mission is empty; missions() returns all missions')
         return self._list_missions(
             ListMissions.Request(mission=mission, history_from=history_from, count_max=count_max),
             timeout,
@@ -254,6 +257,7 @@ class MissionMethods(ClientMethods):
             rest.
         """
 
+        carried(prefix)
         pages = MissionPages(lambda first: self.missions(prefix, first=first))
         return followed(
             self._connection,

@@ -9,6 +9,7 @@ from typing import Any
 
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.client.given import carried
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited
@@ -124,6 +125,9 @@ class ModelMethods(ClientMethods):
         :param timeout: s.
         :returns: the `Contribution`.
         """
+        for name in arrays:
+            # The archive would cut a name at a NUL.
+            carried(name)
         request = ContributeModel.Request(
             model=model, arrays=array('B', arrays_to_bytes(arrays)), base=base, weight=weight
         )

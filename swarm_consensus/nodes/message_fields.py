@@ -13,6 +13,7 @@ import re
 from typing import Any
 
 _FLOATS = ('float', 'double')
+_QUOTED_MAX = 60
 # As a message names the types of its fields: 'sequence<geometry_msgs/Point32, 4>', 'double[36]'.
 _ELEMENT = re.compile(r'sequence<([\w/<>]+)(?:, \d+)?>|([\w/<>]+)\[\d+\]')
 
@@ -92,8 +93,27 @@ def check_text(value: Any) -> None:
     for part in value if isinstance(value, (list, tuple)) else (value,):
         if isinstance(part, str):
             if '\0' in part:
-                raise ValueError('the text has a NUL, which ROS strings cannot carry')
-            part.encode()
+                raise ValueError(f'the text {_quoted(part)} has a NUL, which ROS cannot carry')
+            utf8(part)
+
+
+def utf8(text: str) -> bytes:
+    """
+    Encode a text.
+
+    :raises ValueError: it has a surrogate, which is how Python reads bytes that are not UTF-8.
+    """
+    try:
+        return text.encode()
+    except UnicodeEncodeError as error:
+        raise ValueError(
+            f'the text {_quoted(text)} is not valid Unicode: character {error.start + 1} is the '
+            f'surrogate U+{ord(text[error.start]):04X}; was it read in another encoding than UTF-8?'
+        ) from None
+
+
+def _quoted(text: str) -> str:
+    return repr(text) if len(text) <= _QUOTED_MAX else f'{text[:_QUOTED_MAX]!r}...'
 
 
 def _number(kind: str, value: Any) -> Any:

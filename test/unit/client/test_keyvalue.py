@@ -197,8 +197,7 @@ def test_a_snapshot_that_jumped_over_nothing_new_does_not_pass() -> None:
 
 @pytest.mark.parametrize('key', ['a\0b', '\ud800'])
 def test_a_key_that_ros_would_change_is_refused(key: str) -> None:
-    """Both errors are ValueErrors."""
-    with pytest.raises(ValueError, match='NUL|surrogates'):
+    with pytest.raises(ValueError, match='NUL|surrogate'):
         carried(key)
     assert carried('é/\U0001f916') == 'é/\U0001f916'
 
