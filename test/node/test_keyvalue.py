@@ -33,6 +33,11 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
     async def one(client, two):
         made = await client.put('map/a', b'1')
         assert (made.status, made.result, made.version) == (Status.DECIDED, ResultStatus.DONE, 1)
+        # The client refuses the first one; only the robot knows the limit of the second.
+        large = await client.put('map/a', bytes(600_000))
+        assert large.status is Status.REFUSED and 'has 600,000 bytes' in large.reason
+        large = await client.transaction({'a': bytes(30_000), 'b': bytes(30_000)})
+        assert large.status is Status.REFUSED and 'has 60,002 bytes' in large.reason
         read = await two.get('map/a')
         assert read.item.value == b'1'
         assert (read.item.version, read.item.modified_index) == (1, made.index)
