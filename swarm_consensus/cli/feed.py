@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
-import math
 import os
 from pathlib import Path
 import signal
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.cli._arguments import quantity
 from swarm_consensus.cli._printing import escaped
 from swarm_consensus.feed.formats import open_source, require
 from swarm_consensus.feed.source import SECOND, FeedError, Item, Source
@@ -58,25 +58,31 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'each robot; may be repeated',
     )
     parser.add_argument('--loop', action='store_true', help='repeat the source until Ctrl-C')
-    for name, default, unit, text in (
-        ('--rate', 1.0, 'FACTOR', 'speed relative to real time'),
-        ('--fps', 5.0, 'HZ', 'frame rate of a directory of images'),
-        ('--wait', 10.0, 'SECONDS', 'how long to look for robots'),
-        ('--timeout', 60.0, 'SECONDS', 'how long a detector may take for one image'),
+    for name, default, unit, metavar, text in (
+        ('--rate', 1.0, '', 'FACTOR', 'speed relative to real time'),
+        ('--fps', 5.0, 'Hz', 'HZ', 'frame rate of a directory of images'),
+        ('--wait', 10.0, 's', 'SECONDS', 'how long to look for robots'),
+        ('--timeout', 60.0, 's', 'SECONDS', 'how long a detector may take for one image'),
     ):
         parser.add_argument(
-            name, type=_positive, default=default, metavar=unit, help=f'{text} ({default:g})'
+            name,
+            type=_positive(unit),
+            default=default,
+            metavar=metavar,
+            help=f'{text} ({default:g})',
         )
 
 
-def _positive(text: str) -> float:
-    try:
-        number = float(text)
-    except ValueError:
-        number = math.nan
-    if not 0.001 <= number <= 1e6:
-        raise argparse.ArgumentTypeError(f'{text!r} is not a number from 0.001 to 1000000')
-    return number
+def _positive(unit: str) -> Callable[[str], float]:
+    def read(text: str) -> float:
+        number = quantity(unit)(text)
+        if not 0.001 <= number <= 1e6:
+            raise argparse.ArgumentTypeError(
+                f'{text!r} is not a number from 0.001 to 1000000 {unit}'.rstrip()
+            )
+        return number
+
+    return read
 
 
 def run(arguments: argparse.Namespace) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 from itertools import islice
 import multiprocessing
 from pathlib import Path
@@ -19,6 +20,7 @@ from swarm_testing.commands import swarm
 from swarm_testing.patience import WAIT_S
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 
+from swarm_consensus.cli.feed import add_arguments
 from swarm_consensus.feed.formats import open_source
 from swarm_consensus.feed.messages import converted, image_message
 from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Item, Role
@@ -188,6 +190,16 @@ def video(tmp_path: Path) -> Path:
 @pytest.fixture
 def bag(tmp_path: Path) -> Path:
     return write_bag(tmp_path / 'bag', [('/scan', LOGGED_NS, LaserScan())])
+
+
+def test_durations_and_rates_take_units():
+    parser = argparse.ArgumentParser()
+    add_arguments(parser)
+    given = parser.parse_args(['in.mp4', '--wait', '2min', '--timeout', '500 ms', '--fps', '2Hz'])
+    assert (given.wait, given.timeout, given.fps) == (120.0, 0.5, 2.0)
+    for wrong in ('--wait=0s', '--wait=nan', '--rate=2s'):
+        with pytest.raises(SystemExit):
+            parser.parse_args(['in.mp4', wrong])
 
 
 def test_what_cannot_be_played_gets_a_clear_error(tmp_path, bag):
