@@ -1,0 +1,369 @@
+"""
+Any text in any argument of the client is stored unchanged or refused clearly, by a real robot.
+
+Each argument gets each text in turn, while the other arguments are valid.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AsyncExitStack, suppress
+from functools import reduce
+import inspect
+from itertools import count
+from random import Random
+import re
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
+from swarm_testing.seeds import BASE, TIMES
+from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_robot
+from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
+
+from swarm_consensus.client import NoAnswerError, Status, SwarmClient
+from swarm_consensus.client.features import Feature, Features
+from swarm_consensus.client.reference import GROUPS
+from swarm_consensus.memory.sharing import stored_kind
+
+NEW = object()  # Replaced by a name that no earlier call has used.
+NUMBERS = count()
+Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
+# How a text goes into an argument that is not a plain string.
+SHAPES: dict[str, Callable[[str], object]] = {
+    'Sequence[str]': lambda text: [text],
+    'Iterable[str]': lambda text: [text],
+    'Sequence[tuple[str, str]]': lambda text: [('on', text)],
+    'Mapping[str, bytes | str] | None': lambda text: {text: text},
+    'Mapping[str, int] | None': lambda text: {text: 0},
+    'Mapping[str, ArrayLike]': lambda text: {text: [1.0]},
+}
+
+
+def public_methods(kind: type) -> dict[str, Any]:
+    found = inspect.getmembers(kind, inspect.isfunction)
+    return {name: each for name, each in found if name == '__call__' or name[0] != '_'}
+
+
+def text_arguments(method: Any) -> dict[str, str]:
+    """Return the annotations of the arguments that can hold text."""
+    return {
+        name: each.annotation
+        for name, each in inspect.signature(method).parameters.items()
+        if re.match(r'(?!Callable).*\b(str|object|Any|Data)\b', str(each.annotation))
+    }
+
+
+METHODS = {
+    f'{owner}.{name}': method
+    for _, owner, group in GROUPS
+    for name, method in public_methods(group).items()
+    if text_arguments(method)
+}
+
+
+async def proposed(swarm, given, _):
+    (decision,) = (await swarm.read(given.subject)).decisions
+    found = (decision.subject, decision.choice, decision.value.decode())
+    assert found == (given.subject, given.choice, given.value)
+
+
+async def has_key(swarm, key, value):
+    item = (await swarm.get(key)).item
+    assert (item.key, item.value.decode()) == (key, value)
+
+
+async def was_put(swarm, given, _):
+    await has_key(swarm, given.key, given.value)
+    assert (await swarm.delete(given.key)).done
+
+
+async def were_put(swarm, given, _):
+    for key, value in given.put.items():
+        await was_put(swarm, SimpleNamespace(key=key, value=value), None)
+
+
+async def is_locked(swarm, given, lock):
+    await has_key(swarm, given.key, given.owner or lock.owner)
+
+
+async def is_elected(swarm, given, election):
+    await has_key(swarm, given.key, given.candidate or election.owner)
+    assert await election.leader() == election.owner
+
+
+async def is_shared(swarm, given, _):
+    items = (await swarm.shared.get(given.key)).items
+    stored = {(item.key, value.decode()) for item in items for value in item.values}
+    assert (given.key, given.value if 'value' in vars(given) else given.element) in stored
+
+
+async def was_counted(swarm, given, _):
+    items = (await swarm.shared.get(given.key)).items
+    assert given.key in [item.key for item in items if item.count]
+
+
+async def task_added(swarm, given, _):
+    assert [each.task for each in (await swarm.tasks.list(given.task)).tasks] == [given.task]
+    assert ((await swarm.tasks.data(given.task)).value or b'').decode() == given.data
+    assert (await swarm.tasks.cancel(given.task)).done
+
+
+async def task_cancelled(swarm, given, _):
+    (task,) = (await swarm.tasks.list(given.task)).tasks
+    assert task.status.name == 'CANCELLED' and given.why in task.reason
+
+
+def appended(log: Callable[[Any], Any]) -> Check:
+    async def check(swarm, given, answer):
+        record = (await log(swarm).read(given.stream, offset=answer.offset)).records[0]
+        assert (record.data.decode(), record.key) == (given.data, given.key)
+
+    return check
+
+
+async def remembered(swarm, given, _):
+    found = (await swarm.memory.recall(count=30, about=given.about)).memories
+    stored = [(each.text, each.kind, each.about, list(each.relations)) for each in found]
+    # A blank kind means the default kind.
+    assert (given.text, stored_kind(given.kind), given.about, given.relations) in stored
+
+
+async def mission_returns(swarm, mission, result):
+    report = (await swarm.wait_mission(mission)).mission
+    assert (report.mission, report.result) == (mission, result)
+    assert (await swarm.forget_mission(mission)).done
+
+
+async def mission_begun(swarm, given, _):
+    # Any name of code is accepted, because another robot may have that code.
+    (report,) = (await swarm.mission(given.mission)).missions
+    assert report.name == given.name
+    if given.name == 'echo':
+        await mission_returns(swarm, given.mission, given.input)
+
+
+async def signalled(swarm, given, _):
+    if given.name == 'go':
+        await mission_returns(swarm, given.mission, given.payload)
+
+
+async def answered(swarm, given, answer):
+    assert answer.answer == given.argument
+
+
+async def new_task(swarm, name):
+    assert (await swarm.tasks.add(name, 1.0, 1.0)).done
+
+
+async def new_mission(swarm, name):
+    assert (await swarm.begin_mission(name, 'listen')).done
+
+
+def shared_log(swarm):
+    return swarm.log.shared([ROBOT])
+
+
+def case(check: Check | None = None, **valid: object) -> tuple[Check | None, dict[str, object]]:
+    """Describe a method: how to read back what it stored, and valid arguments."""
+    return check, valid
+
+
+APPEND = {'stream': STREAM, 'data': 'd', 'key': ''}
+# A function as an argument creates something under a new name, which is then passed.
+CASES = {
+    'swarm.propose': case(proposed, subject=NEW, choice='c', value='v'),
+    'swarm.decide': case(subject='animal', timeout=0.02),
+    'swarm.read': case(),
+    'swarm.on_decision': case(callback=id),
+    'swarm.decisions': case(),
+    'swarm.put': case(was_put, key=NEW, value='v'),
+    'swarm.delete': case(key=NEW),
+    'swarm.grant': case(ttl=60.0),
+    'swarm.keep_alive': case(lease=1),
+    'swarm.revoke': case(lease=1),
+    'swarm.transaction': case(were_put, put={}),
+    'swarm.get': case(),
+    'swarm.range': case(),
+    'swarm.lock': case(is_locked, key=NEW, owner='o'),
+    'swarm.election': case(is_elected, key=NEW, candidate='c'),
+    'swarm.on_key_event': case(callback=id),
+    'swarm.key_events': case(),
+    'swarm.shared.put': case(is_shared, key=NEW, value='v'),
+    'swarm.shared.assign': case(is_shared, key=NEW, value='v'),
+    'swarm.shared.add': case(is_shared, key=NEW, element='e'),
+    'swarm.shared.grow': case(is_shared, key=NEW, element='e'),
+    'swarm.shared.discard': case(key=NEW, element='e'),
+    'swarm.shared.increment': case(was_counted, key=NEW),
+    'swarm.shared.remove': case(key=NEW),
+    'swarm.shared.get': case(),
+    'swarm.shared.list': case(),
+    'swarm.shared.on_change': case(callback=id),
+    'swarm.shared.changes': case(),
+    'swarm.tasks.add': case(task_added, task=NEW, x=1.0, y=1.0, data='d'),
+    'swarm.tasks.data': case(),
+    'swarm.tasks.cancel': case(task_cancelled, task=new_task, why='w'),
+    'swarm.tasks.list': case(),
+    'swarm.tasks.changes': case(),
+    'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
+    'swarm.fleet.release': case(),
+    'swarm.log.__call__': case(follow=False),
+    'swarm.log.consume': case(stream=STREAM, name=NEW, robots=[ROBOT]),
+    'swarm.log.shared': case(),
+    'swarm.log.of': case(),
+    'swarm.log.append': case(appended(lambda swarm: swarm.log), **APPEND),
+    'swarm.log.read': case(),
+    'shared.__call__': case(follow=False),
+    'shared.consume': case(stream=STREAM, name=NEW),
+    'shared.append': case(appended(shared_log), **APPEND),
+    'shared.read': case(),
+    'swarm.memory.remember': case(remembered, text=NEW, kind='note', about=NEW, relations=[]),
+    'swarm.memory.recall': case(),
+    'swarm.begin_mission': case(mission_begun, mission=NEW, name='echo', input='i'),
+    'swarm.run_mission': case(mission_begun, mission=NEW, name='echo', input='i', timeout=0.05),
+    'swarm.wait_mission': case(timeout=0.02),
+    'swarm.signal_mission': case(signalled, mission=new_mission, name='go', payload='p'),
+    'swarm.cancel_mission': case(mission=new_mission),
+    'swarm.forget_mission': case(),
+    'swarm.query_mission': case(answered, mission=new_mission, query='echo', argument='a'),
+    'swarm.missions': case(),
+    'swarm.mission': case(),
+    'swarm.mission_changes': case(),
+    'swarm.transfer_leadership': case(),
+    'swarm.change_membership': case(voters=[ROBOT]),
+    'swarm.read_model': case(),
+    'swarm.contribute': case(model=MODEL, arrays=ARRAYS),
+    'swarm.merge': case(),
+}
+
+
+def test_no_method_with_a_text_argument_is_left_out():
+    assert CASES.keys() == METHODS.keys()
+    features = [each._methods for each in vars(Features).values() if isinstance(each, Feature)]
+    offered = {
+        method
+        for kind in (SwarmClient, *features)
+        for method in public_methods(kind).values()
+        if text_arguments(method)
+    }
+    assert offered - set(METHODS.values()) == {SwarmClient.connect}
+
+
+@pytest.fixture(scope='module')
+def robot(tmp_path_factory):
+    with unicode_robot(tmp_path_factory.mktemp('unicode')) as process:
+        yield process
+
+
+async def outcome(name: str, result: Any, stack: AsyncExitStack, wait_s: float) -> Any:
+    """Drive what a method has returned until the text is in use; endless calls get `wait_s`."""
+    if name in ('swarm.log.of', 'swarm.log.shared'):
+        return await result.read(STREAM)
+    if inspect.isawaitable(result) and name != 'swarm.tasks.serve':
+        return await result
+    if hasattr(result, '__aenter__'):
+        await stack.enter_async_context(result)
+    with suppress(TimeoutError):
+        if isinstance(result, AsyncIterator):
+            await asyncio.wait_for(anext(result, None), wait_s)
+        elif inspect.isawaitable(result):
+            await asyncio.wait_for(result, wait_s)
+        elif hasattr(result, 'close'):
+            result.close()
+    return result
+
+
+def is_clear(error: Exception) -> bool:
+    """Return whether an error is a refusal in our words, and not one of a codec or of rclpy."""
+    if isinstance(error, NoAnswerError):
+        return error.status is Status.REFUSED and bool(error.reason)
+    return type(error) is ValueError and 'codec' not in str(error)
+
+
+async def attempt(swarm, in_node, name: str, argument: str, text: str) -> bool:
+    """Call a method with a text, and return whether it was accepted."""
+    check, valid = CASES[name]
+    if argument == 'request_id' and text:
+        # A repeated id would get the answer of the earlier request.
+        text = f'{next(NUMBERS)}{text}'
+    annotation = text_arguments(METHODS[name])[argument]
+    given = valid | {argument: SHAPES.get(annotation, str)(text)}
+    # Bytes and JSON can hold a NUL. Elsewhere, only reading it back shows that it was not cut.
+    must_refuse = is_invalid(text) and not check and not re.match('bytes|object', annotation)
+    if argument == 'at':
+        given |= {'x': None, 'y': None}
+    for key, value in given.items():
+        if value is NEW or value in (new_task, new_mission):
+            given[key] = f'name_{next(NUMBERS)}'
+            if value is not NEW:
+                await value(swarm, given[key])
+    root, *path = name.split('.')
+    owner = shared_log(swarm) if root == 'shared' else in_node if '.on_' in name else swarm
+    async with AsyncExitStack() as stack:
+        try:
+            result = reduce(getattr, path, owner)(**given)
+            result = await outcome(name, result, stack, WAIT_S if must_refuse else 0.05)
+        except Exception as error:
+            if not is_clear(error):
+                raise
+            return False
+        status = getattr(getattr(result, 'decision', result), 'status', None)
+        if status is Status.REFUSED or (status is None and getattr(result, 'reason', '')):
+            assert getattr(result, 'decision', result).reason
+            return False
+        # Only the calls with a short timeout may end without an answer.
+        assert status in (None, Status.DECIDED) or 'timeout' in valid, result
+        assert not must_refuse
+        if check:
+            await check(swarm, SimpleNamespace(**given), result)
+    return True
+
+
+@pytest.mark.seeds
+@pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
+def test_text_is_stored_unchanged_or_refused(robot, seed, figure):
+    accepted: dict[str, list[bool]] = {name: [] for name in CASES}
+    failures = []
+
+    async def record(swarm, in_node, name: str, argument: str, text: str) -> None:
+        try:
+            async with asyncio.timeout(WAIT_S):
+                accepted[name].append(await attempt(swarm, in_node, name, argument, text))
+        except Exception as error:  # noqa: BLE001 -- all failures are reported together
+            failures.append(f'{name}({argument}={text!a}): {error!a}')
+
+    async def run(in_node) -> None:
+        async with SwarmClient.connect(ROBOT) as swarm:
+            for name, method in METHODS.items():
+                for argument in text_arguments(method):
+                    drawn = texts(Random(f'{seed} {name} {argument}'))
+                    await asyncio.gather(
+                        *(record(swarm, in_node, name, argument, text) for text in drawn)
+                    )
+                assert (await swarm.put('works', name)).done
+                await has_key(swarm, 'works', name)
+
+    with NodeProbe('/') as probe:
+        asyncio.run(run(SwarmClient(probe.node, robot=ROBOT)))
+    assert not failures, '\n'.join([f'SEED_BASE={seed}', *failures])
+    assert robot.alive and 'Traceback' not in robot.output
+    # A check that never runs would prove nothing.
+    assert [name for name, (check, _) in CASES.items() if check and not any(accepted[name])] == []
+    calls = [each for results in accepted.values() for each in results]
+    figure(f'{len(calls)} texts through {len(CASES)} client methods: {sum(calls)} accepted')
+
+
+@pytest.mark.parametrize('argument', ['robot', 'namespace'])
+def test_an_invalid_name_to_connect_to_is_refused(robot, argument):
+    async def connect(text: str) -> None:
+        async with SwarmClient.connect(**{argument: text}):
+            pass
+
+    random = Random(BASE)
+    # Cut at the NUL, the last one would be the name of the robot.
+    for text in (mixed_text(random), *invalid_texts(random), f'{ROBOT}\0'):
+        with pytest.raises(ValueError, match='is not a valid'):
+            asyncio.run(connect(text))

@@ -1,0 +1,231 @@
+"""
+Any text in any argument of any verb is stored unchanged or refused clearly, by a real robot.
+
+The arguments come from the parsers, so a new one is tested without a change here.
+"""
+
+from __future__ import annotations
+
+import argparse
+from collections.abc import Iterator
+from contextlib import redirect_stderr, redirect_stdout
+import importlib
+import io
+from itertools import count
+import json
+from random import Random
+import re
+import signal
+
+import pytest
+from swarm_testing.seeds import BASE, TIMES
+from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
+from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
+
+from swarm_consensus.cli._printing import escaped
+from swarm_consensus.cli.main import main, verbs
+
+NUMBERS = count()
+# Valid arguments by their `dest`. NEW becomes a name that no earlier command has used.
+NEW = 'NEW'
+COMMANDS: dict[str, dict[str, str]] = {
+    'approve': {},
+    'check': {'file': 'swarm.yaml'},
+    'dashboard': {'certificate': 'missing.pem', 'key': 'missing.pem'},
+    'demo': {},
+    'echo': {},
+    'feed': {'source': 'missing.mp4'},
+    'foxglove': {'file': 'swarm.yaml'},
+    'keys': {'file': 'swarm.yaml', 'out': NEW},
+    'kv delete': {'key': NEW},
+    'kv get': {'key': 'known'},
+    'kv list': {},
+    'kv put': {'key': NEW, 'value': 'v'},
+    'kv watch': {},
+    'log append': {'stream': STREAM, 'text': 't', 'key': ''},
+    'log export': {'stream': STREAM, 'target': NEW},
+    'log list': {},
+    'log play': {'stream': STREAM, 'topic': 'played'},
+    'log read': {'stream': STREAM},
+    'log tail': {'stream': STREAM, 'last': '1', 'count': '1'},
+    'mcp': {},
+    'members': {},
+    'missions begin': {'mission': NEW, 'name': 'echo'},
+    'missions cancel': {'mission': 'ended'},
+    'missions forget': {'mission': NEW},
+    'missions list': {},
+    'missions query': {'mission': 'listening', 'name': 'echo'},
+    'missions show': {'mission': 'ended'},
+    'missions signal': {'mission': 'listening', 'name': 'other'},
+    'missions wait': {'mission': 'ended'},
+    'objects': {},
+    'params': {},
+    'recall': {},
+    'record': {'output': NEW, 'seconds': '0.01'},
+    'remember': {'text': NEW},
+    'replay': {'file': 'missing.mcap'},
+    'sim': {'file': 'missing.yaml'},
+    'simulate': {},
+    'state add': {'key': NEW, 'element': 'e'},
+    'state get': {'key': NEW},
+    'state increment': {'key': NEW},
+    'state list': {},
+    'state put': {'key': NEW, 'value': 'v'},
+    'state remove': {'key': NEW},
+    'state watch': {},
+    'stop': {},
+    'tasks add': {'task': NEW, 'x': '1', 'y': '1'},
+    'tasks cancel': {'task': NEW},
+    'tasks list': {},
+    'top': {},
+    'transfer': {},
+    'up': {'file': 'swarm.yaml'},
+}
+# With valid text these run for seconds or until Ctrl-C, or look up a host. They get invalid text.
+ONLY_INVALID = {
+    'dashboard': {'swarm', 'host'},
+    'demo': {'output'},
+    'echo': {'swarm', 'sender'},
+    'kv watch': {'prefix'},
+    'state watch': {'prefix'},
+    'top': {'swarm'},
+}
+# Words of codecs, of the operating system's interface and of rclpy are no explanation.
+UNCLEAR = re.compile(r'codec|null byte|Traceback|incompatible|Invalid \w+ name')
+OBEYED_BY_TERMINALS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
+
+
+def parsers(parser: argparse.ArgumentParser, name: str) -> Iterator[tuple[str, list]]:
+    """Give each command below a parser, with its arguments that take a value."""
+    below = [each for each in parser._actions if isinstance(each, argparse._SubParsersAction)]
+    if not below:
+        yield name, [each for each in parser._actions if each.nargs != 0]
+    for each in below:
+        for action, subparser in each.choices.items():
+            yield from parsers(subparser, f'{name} {action}')
+
+
+@pytest.fixture(scope='module')
+def arguments() -> dict[str, list[argparse.Action]]:
+    found = {}
+    for verb in verbs():
+        parser = argparse.ArgumentParser()
+        importlib.import_module(f'swarm_consensus.cli.{verb}').add_arguments(parser)
+        found |= parsers(parser, verb)
+    return found
+
+
+def swarm(*words: str) -> tuple[int, str, str]:
+    """Run a command with strict UTF-8 output, and return its exit code, output and errors."""
+    out = io.TextIOWrapper(io.BytesIO(), 'utf-8', newline='')
+    errors = io.TextIOWrapper(io.BytesIO(), 'utf-8', 'backslashreplace', newline='')
+    numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    handlers = {number: signal.getsignal(number) for number in numbers}
+    try:
+        with redirect_stdout(out), redirect_stderr(errors):
+            code = main(words)
+    except SystemExit as ending:
+        code = ending.code
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+    return code, *(each.detach().getvalue().decode() for each in (out, errors))
+
+
+def ask(*words: str) -> str:
+    """Run a command that must succeed."""
+    code, out, errors = swarm(*words, '--robot', ROBOT)
+    assert code == 0, errors
+    return out
+
+
+def words_of(command: str, actions: list[argparse.Action], given: dict[str, str]) -> list[str]:
+    options, positionals = [], []
+    for action in actions:
+        default = ROBOT if action.dest == 'robot' and action.required else None
+        value = given.get(action.dest, default)
+        if value is not None and action.option_strings:
+            options.append(f'{action.option_strings[-1]}={value}')
+        elif value is not None:
+            positionals.append(value)
+    return [*command.split(), *options, *positionals]
+
+
+def assert_stored(command: str, given: dict[str, str], out: str) -> None:
+    """Read back what a successful command has stored, with another command."""
+    if command == 'kv put':
+        assert ask('kv', 'get', given['key']) == given['value']
+    elif command == 'state put':
+        assert ask('state', 'get', given['key'], '--raw') == given['value']
+    elif command == 'state add':
+        ask('state', 'remove', given['key'], f'--element={given["element"]}')
+    elif command == 'log append' and 'shared' not in given:
+        offset = out.split()[-1]
+        record = json.loads(ask('log', 'read', given['stream'], '--offset', offset, '--json'))
+        assert (record['value'], record.get('key', '')) == (given['text'], given['key'])
+    elif command == 'tasks add':
+        assert escaped(given['task']) in ask('tasks', 'list', given['task'])
+    elif command == 'missions begin':
+        shown = ask('missions', 'show', given['mission'])
+        assert escaped(f'{given["mission"]}  {given["name"]}') in shown
+    elif command == 'remember':
+        assert escaped(given['text']) in ask('recall')
+
+
+@pytest.fixture(scope='module')
+def robot(tmp_path_factory):
+    with unicode_robot(tmp_path_factory.mktemp('unicode')) as process:
+        ask('kv', 'put', 'known', 'value')
+        ask('log', 'append', STREAM, 'first')
+        ask('missions', 'begin', 'ended', 'echo')
+        ask('missions', 'begin', 'listening', 'listen')
+        yield process
+
+
+def test_no_verb_is_left_out(arguments):
+    assert COMMANDS.keys() == arguments.keys()
+
+
+def texts_for(command: str, action: argparse.Action, seed: int) -> list[str]:
+    """Draw few texts, because each command that reaches the robot has to discover it first."""
+    random = Random(f'{seed} {command} {action.dest}')
+    drawn = invalid_texts(random)
+    if action.dest not in ONLY_INVALID.get(command, ()):
+        drawn.append(mixed_text(random))
+        # For an option, a blank text usually means its default.
+        if not action.option_strings and command != 'sim':
+            drawn += blank_texts(random)
+    return drawn
+
+
+def attempt(command: str, actions: list[argparse.Action], dest: str, text: str) -> None:
+    """Run a command with a text, and check its refusal or what it has stored."""
+    given = {
+        name: f'name_{next(NUMBERS)}' if value == NEW else value
+        for name, value in COMMANDS[command].items()
+    } | {dest: text}
+    code, out, errors = swarm(*words_of(command, actions, given))
+    assert not UNCLEAR.search(errors), errors
+    assert not OBEYED_BY_TERMINALS.search(out + errors)
+    if code:
+        assert code in (1, 2) and (out + errors).strip()
+    else:
+        assert_stored(command, given, out)
+
+
+@pytest.mark.seeds
+@pytest.mark.parametrize('command', COMMANDS)
+@pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
+def test_text_is_stored_or_refused(robot, arguments, tmp_path, monkeypatch, seed, command):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / 'swarm.yaml').write_text('swarm: unicode\nrobots: 1\n')
+    for action in arguments[command]:
+        for text in texts_for(command, action, seed):
+            print(f'{action.dest}={text!a}')
+            attempt(command, arguments[command], action.dest, text)
+    assert robot.alive and 'Traceback' not in robot.output
+
+
+def test_the_robot_works_afterwards(robot):
+    ask('kv', 'put', 'afterwards', 'value')
+    assert ask('kv', 'get', 'afterwards') == 'value'
