@@ -90,6 +90,15 @@ ONLY_INVALID = {
     'state watch': {'prefix'},
     'top': {'swarm'},
 }
+STORED = {
+    'kv put': 'key',
+    'log append': 'text',
+    'missions begin': 'mission',
+    'remember': 'text',
+    'state add': 'element',
+    'state put': 'value',
+    'tasks add': 'task',
+}
 # Words of codecs, of the operating system's interface and of rclpy are no explanation.
 UNCLEAR = re.compile(r'codec|null byte|Traceback|incompatible|Invalid \w+ name')
 OBEYED_BY_TERMINALS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
@@ -213,12 +222,29 @@ def attempt(command: str, actions: list[argparse.Action], dest: str, text: str) 
         assert_stored(command, given, out)
 
 
+@pytest.fixture
+def directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / 'swarm.yaml').write_text('swarm: unicode\nrobots: 1\n')
+
+
+@pytest.mark.seeds
+@pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
+def test_a_sample_of_texts_is_stored_or_refused(robot, arguments, directory, seed):
+    """Every argument gets invalid text, and the commands that store text get valid text."""
+    random = Random(seed)
+    for command, actions in arguments.items():
+        for action in actions:
+            for text in invalid_texts(random):
+                attempt(command, actions, action.dest, text)
+    for command, dest in STORED.items():
+        attempt(command, arguments[command], dest, mixed_text(random))
+
+
 @pytest.mark.seeds
 @pytest.mark.parametrize('command', COMMANDS)
 @pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
-def test_text_is_stored_or_refused(robot, arguments, tmp_path, monkeypatch, seed, command):
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / 'swarm.yaml').write_text('swarm: unicode\nrobots: 1\n')
+def test_every_text_is_stored_or_refused(robot, arguments, directory, seed, command):
     for action in arguments[command]:
         for text in texts_for(command, action, seed):
             print(f'{action.dest}={text!a}')
