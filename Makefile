@@ -109,9 +109,10 @@ soak:  ## the long tests, and many seeds of the simulations and random tests (SE
 # with them the run itself says.
 COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(patsubst long,test,$(TESTS)) >/dev/null 2>&1
 
-lint:  ## ruff, and mypy --strict on the source
+lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(SET_UP) demo sim view test
 	@$(BIN)/ruff check .
+	@$(BIN)/ruff format --check --quiet .
 	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) &) $(BIN)/mypy; status=$$?; wait; exit $$status
 
 bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them)

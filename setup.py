@@ -238,7 +238,7 @@ setup(
             f'nav_worker = {PACKAGE}.workers.nav_worker:main',
             f'velocity_gate = {PACKAGE}.nodes.velocity_gate:main',
             f'swarm = {PACKAGE}.cli.main:main',
-        ],
+        ]
     },
     classifiers=[
         'Intended Audience :: Developers',

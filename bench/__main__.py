@@ -79,6 +79,7 @@ def machine() -> dict[str, Any]:
 
 def commit() -> str:
     """Return the commit that is measured, with `+` where files differ from it, or nothing."""
+
     def git(*arguments: str) -> str:
         command = ['git', *arguments]
         return subprocess.run(command, capture_output=True, text=True, check=True).stdout

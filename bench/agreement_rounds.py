@@ -208,9 +208,7 @@ def draw(costs: dict[tuple[str, int], Cost], large: dict[int, Cost]) -> None:
     for power, label in ((0, r'$n\,|v| + 2\,n^2$ hashes'), (1, r'$n^2\,|v| + 2\,n^3$ hashes')):
         what = [_once(n, KILOBYTE) * n**power for n in LARGE_SIZES]
         values.plot(LARGE_SIZES, what, ':', color='grey', label=f'theory: {label}')
-    values.set(
-        title='values of 1 kB, none lies', ylabel='kB', yscale='log', xscale='log'
-    )
+    values.set(title='values of 1 kB, none lies', ylabel='kB', yscale='log', xscale='log')
     for axes, places in ((rounds, sizes), (messages, sizes), (sent, sizes), (values, LARGE_SIZES)):
         axes.set(xlabel='robots')
         axes.set_xticks(places, [str(n) for n in places])

@@ -287,8 +287,7 @@ class Scenario:
             ]
             if open_tasks:
                 nearest = min(
-                    open_tasks,
-                    key=lambda t: (math.hypot(t.x_m - robot.x, t.y_m - robot.y), t.task),
+                    open_tasks, key=lambda t: (math.hypot(t.x_m - robot.x, t.y_m - robot.y), t.task)
                 )
                 robot.target = nearest.task
 

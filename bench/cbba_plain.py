@@ -112,12 +112,7 @@ class PlainRobot:
         return changed
 
     def _action(
-        self,
-        sender: str,
-        told: str | None,
-        held: str | None,
-        higher: bool,
-        news: Mapping[str, int],
+        self, sender: str, told: str | None, held: str | None, higher: bool, news: Mapping[str, int]
     ) -> str:
         me = self.name
 

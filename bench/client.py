@@ -75,9 +75,7 @@ def _rows(figures: Figures) -> list[dict[str, Any]]:
 
 
 def _with_robots(
-    count: int,
-    figures: Figures,
-    measure: Callable[[str, list[str], Figures], Awaitable[None]],
+    count: int, figures: Figures, measure: Callable[[str, list[str], Figures], Awaitable[None]]
 ) -> None:
     """Start robots and measure them, given who leads and all their names."""
 

@@ -51,9 +51,7 @@ class EtcdCluster:
             ):
                 command += [f'--{option}', value]
             log = self._stack.enter_context((folder / f'm{n}.log').open('wb'))
-            self._processes.append(
-                subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT)
-            )
+            self._processes.append(subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT))
         self._client: EtcdClient | None = None
 
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:

@@ -24,12 +24,7 @@ from bench.event_log_robots import append_rows, capture_row
 from bench.rows import percentile, row
 from swarm_consensus.event_log.files import Folder
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.protocols.event_log.records import (
-    Append,
-    Channel,
-    NewRecord,
-    StreamSettings,
-)
+from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord, StreamSettings
 from swarm_consensus.simulation.event_log.catching_up import CatchingUp
 
 ROUNDS = 5

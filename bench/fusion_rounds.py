@@ -26,13 +26,7 @@ import numpy as np
 
 from bench.rows import row
 from swarm_consensus.decision.fusion import fuse
-from swarm_consensus.simulation.fusion.experiment import (
-    ROUND_TICKS,
-    Case,
-    Found,
-    average,
-    relay,
-)
+from swarm_consensus.simulation.fusion.experiment import ROUND_TICKS, Case, Found, average, relay
 from swarm_consensus.simulation.fusion.graphs import GRAPHS, full
 from swarm_consensus.simulation.fusion.radio import RadioFaults
 from swarm_consensus.simulation.fusion.relays import Relays

@@ -49,6 +49,4 @@ def _measured(robots: int, seconds: float) -> dict[str, Any]:
     report = witnesses.report(seconds, seconds / factor)
     if report.decided < report.objects or report.contradictions:
         raise RuntimeError(f'{robots} robots decided {report.decided} of {report.objects} objects')
-    return row(
-        f'in one process: {robots} robots', factor, 'x real time', 'higher', goal=GOAL
-    )
+    return row(f'in one process: {robots} robots', factor, 'x real time', 'higher', goal=GOAL)

@@ -190,9 +190,7 @@ def mistakes(config: str, trouble: str) -> Mistakes:
     sent = sum(robot.sent_bytes for robot in air.robots.values()) - before
     hours = FALSE_SPAN_S / 3600
     return Mistakes(
-        counted[News.DIED] / hours,
-        counted[News.SUSPECTED] / hours,
-        sent / ROBOTS / FALSE_SPAN_S,
+        counted[News.DIED] / hours, counted[News.SUSPECTED] / hours, sent / ROBOTS / FALSE_SPAN_S
     )
 
 

@@ -44,10 +44,7 @@ STEPS_DDS = 300
 SEQUENTIAL_S = 1.0
 COMMITS_A_STEP = 3
 PATIENCE_S = 60.0
-CODE = {
-    'missions': "['bench.mission_steps:steps']",
-    'activities': "['bench.mission_steps:tick']",
-}
+CODE = {'missions': "['bench.mission_steps:steps']", 'activities': "['bench.mission_steps:tick']"}
 
 
 def rows() -> list[dict[str, Any]]:

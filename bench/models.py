@@ -35,15 +35,7 @@ def _accuracies() -> list[dict[str, Any]]:
     # The robots of the tests.
     if str(SUPPORT) not in sys.path:
         sys.path.insert(0, str(SUPPORT))
-    from swarm_testing.digit_shares import (
-        ALONE,
-        SHARED,
-        TRIMMED,
-        Digits,
-        alone,
-        central,
-        exchange,
-    )
+    from swarm_testing.digit_shares import ALONE, SHARED, TRIMMED, Digits, alone, central, exchange
     from threadpoolctl import threadpool_limits
 
     found: dict[str, list[float]] = {}
@@ -97,9 +89,7 @@ def _work() -> list[dict[str, Any]]:
     for name, rule in (('mean', Rule()), ('trimmed_mean', Rule(RuleKind.TRIMMED_MEAN, 1))):
         begun = time.perf_counter()
         merge(base, updates, rule)
-        made.append(
-            row(f'models_merge_{name}', time.perf_counter() - begun, f's for {size}')
-        )
+        made.append(row(f'models_merge_{name}', time.perf_counter() - begun, f's for {size}'))
     for encoding in Encoding:
         begun = time.perf_counter()
         data = encode(updates[0].values, encoding)

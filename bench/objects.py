@@ -28,11 +28,7 @@ from swarm_consensus.perception.object_map.object_map import Objects
 SEED = 1
 # A third of the run in two groups, and all of it with and without loss.
 SPLIT = (1.0 / 3.0, 2.0 / 3.0)
-RADIOS = {
-    'no loss': Radio(),
-    '30 % loss': Radio(loss=0.3),
-    'split': Radio(loss=0.1, split=SPLIT),
-}
+RADIOS = {'no loss': Radio(), '30 % loss': Radio(loss=0.3), 'split': Radio(loss=0.1, split=SPLIT)}
 FOUND_M = 0.25
 ERROR_GOAL_CM = 5.0
 PROCESSES = 2
@@ -150,8 +146,4 @@ def _recorded(recording: Recording) -> list[dict[str, Any]]:
         shared = list(pool.map(partial(_shared, recording, known), RADIOS))
         mates = objects_mates.rows(recording, SEED, pool)
     alone = [_alone(each, recording) for each in known.values()]
-    return [
-        *_figures('the worst robot alone', alone, goals=False),
-        *sum(shared, []),
-        *mates,
-    ]
+    return [*_figures('the worst robot alone', alone, goals=False), *sum(shared, []), *mates]

@@ -33,11 +33,7 @@ from bench.objects_variations import Variation
 from bench.rows import row
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import rotation
-from swarm_consensus.perception.landmark_localization import (
-    Localization,
-    Located,
-    OdometryLook,
-)
+from swarm_consensus.perception.landmark_localization import Localization, Located, OdometryLook
 from swarm_consensus.perception.landmark_slam import LandmarkSlam, SlamSettings
 from swarm_consensus.perception.object_map.absences import Sight
 from swarm_consensus.perception.object_map.alignment import (

@@ -34,10 +34,7 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation.embedded.physics import Physics
 
 GOAL = 45
-RUNS = {
-    'the demonstration': Options(memory=True),
-    'other rooms': Options(memory=True, seed=2),
-}
+RUNS = {'the demonstration': Options(memory=True), 'other rooms': Options(memory=True, seed=2)}
 # A thing is clearly in view if it is so much inside the range, and no border of the picture cuts
 # it; it is possibly in view if it is so much beyond, with any pixel.
 MARGIN_M = 0.5

@@ -89,9 +89,7 @@ def stop(robot: str, count: int) -> None:
         if not member.turn(ANSWER_S, answer.done):
             raise SystemExit(f'{robot} does not answer')
         unheard = [
-            each.robot
-            for each in answer.result().robots
-            if each.motion == RobotMotion.NOT_HEARD
+            each.robot for each in answer.result().robots if each.motion == RobotMotion.NOT_HEARD
         ]
         _print('unheard', *unheard)
         request = ReleaseStop.Request(stops=answer.result().stops, timeout=ANSWER_S)

@@ -26,10 +26,7 @@ def loopback(hears_itself: bool = False, robots: int = 3) -> Iterator[Path]:
     :param robots: as many as there will be.
     :returns: a temporary folder for state and logs, removed at the end.
     """
-    with (
-        reserve_domain_id() as domain,
-        tempfile.TemporaryDirectory(prefix='swarm_bench_') as name,
-    ):
+    with reserve_domain_id() as domain, tempfile.TemporaryDirectory(prefix='swarm_bench_') as name:
         folder = Path(name)
         network = Network(domain, 'localhost', (), '', 'default', 'default')
         for variable in FASTDDS_PROFILES:

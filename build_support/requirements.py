@@ -137,11 +137,7 @@ _ACCELERATED = re.compile(r'onnxruntime-(gpu|openvino|rocm|migraphx|qnn|cann|dir
 _EXTRAS: dict[str, tuple[str, ...]] = {
     'agents': ('mcp >= 2.4, < 3',),
     'bench': ('matplotlib >= 3.8', 'pycrdt >= 0.12', 'pysyncobj >= 0.3.17', 'redis >= 5.0'),
-    'demo': (
-        'matplotlib >= 3.8',
-        'scikit-learn >= 1.4',
-        'threadpoolctl >= 3.2',
-    ),
+    'demo': ('matplotlib >= 3.8', 'scikit-learn >= 1.4', 'threadpoolctl >= 3.2'),
     # `swarm feed`: video files and webcams, recordings.
     'feed': ('av >= 18', 'rosbags >= 0.11'),
     # `swarm log export` to Kafka.

@@ -25,6 +25,6 @@ def generate_launch_description() -> LaunchDescription:
                 # The other arguments of swarm.launch.py (swarm_file, log_level, respawn) are those
                 # of this file too: launch passes them on.
                 launch_arguments={'simulation': 'true'}.items(),
-            ),
+            )
         ]
     )

@@ -18,13 +18,7 @@ from typing import Any
 import uuid
 
 from swarm_consensus.agents.texts import visible
-from swarm_consensus.client import (
-    AsyncioSwarmClient,
-    KeyChange,
-    KeyRange,
-    Status,
-    SwarmClientError,
-)
+from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
 from swarm_consensus.protocols.keyvalue import Item, ResultStatus
 from swarm_consensus.protocols.values import value
 
@@ -219,4 +213,3 @@ def _question(item: Item) -> Question | None:
 def _shown(given: Any) -> str:
     # In quotes and in one line, so that a text can end nowhere but where it ends.
     return visible(json.dumps(given, ensure_ascii=False))
-

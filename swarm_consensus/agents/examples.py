@@ -5,12 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from pathlib import Path
 
-from swarm_consensus.composition.problems import (
-    Problem,
-    SwarmFileError,
-    did_you_mean,
-    listed,
-)
+from swarm_consensus.composition.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.composition.swarm_paths import missing
 from swarm_consensus.composition.yaml_tree import Fields, Items, Text, Tree, parse, read_text
 from swarm_consensus.protocols.values import value

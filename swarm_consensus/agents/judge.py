@@ -40,11 +40,7 @@ class Judge:
     """
 
     def __init__(
-        self,
-        question: Question,
-        asks: int,
-        fields: dict[str, Any],
-        post: Callable[[bytes], bytes],
+        self, question: Question, asks: int, fields: dict[str, Any], post: Callable[[bytes], bytes]
     ) -> None:
         self._question = question
         self._asks = asks

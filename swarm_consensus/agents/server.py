@@ -70,9 +70,7 @@ class SwarmServer(MCPServer[None]):
                 found = getattr(error.__cause__, 'errors', None)
                 if found is None:
                     raise
-                problems = [
-                    f'{".".join(map(str, each["loc"]))}: {each["msg"]}' for each in found()
-                ]
+                problems = [f'{".".join(map(str, each["loc"]))}: {each["msg"]}' for each in found()]
         raise ToolError(
             f'WRONG ARGUMENTS, and nothing has changed: {"; ".join(problems)}. '
             f'Call it so: {usage(name, schema)}'

@@ -16,9 +16,7 @@ def visible(text: str, kept: str = '') -> str:
     :param kept: characters that stay as they are all the same.
     """
     return ''.join(
-        char
-        if char.isprintable() or char in kept
-        else char.encode('unicode_escape').decode()
+        char if char.isprintable() or char in kept else char.encode('unicode_escape').decode()
         for char in text
     )
 

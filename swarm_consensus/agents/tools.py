@@ -264,12 +264,7 @@ class SwarmTools:
         return await done(self._swarm.propose(subject, choice))
 
     async def remember(
-        self,
-        text: str,
-        about: str = '',
-        kind: str = 'note',
-        relation: str = '',
-        target: str = '',
+        self, text: str, about: str = '', kind: str = 'note', relation: str = '', target: str = ''
     ) -> Result:
         """
         Have the robot remember something.

@@ -9,13 +9,7 @@ import tempfile
 
 from launch import LaunchContext
 from launch.action import Action
-from launch.actions import (
-    EmitEvent,
-    ExecuteProcess,
-    LogInfo,
-    RegisterEventHandler,
-    Shutdown,
-)
+from launch.actions import EmitEvent, ExecuteProcess, LogInfo, RegisterEventHandler, Shutdown
 from launch.event_handlers import OnProcessExit, OnShutdown
 from launch.events import matches_action
 from launch.events.process import ProcessExited, ShutdownProcess

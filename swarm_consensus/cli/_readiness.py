@@ -81,9 +81,7 @@ def wait_until_ready(
         )
         # Best effort and volatile match whatever swarm.yaml makes of the publisher's QoS.
         qos = QoSProfile(
-            depth=1,
-            reliability=ReliabilityPolicy.BEST_EFFORT,
-            durability=DurabilityPolicy.VOLATILE,
+            depth=1, reliability=ReliabilityPolicy.BEST_EFFORT, durability=DurabilityPolicy.VOLATILE
         )
         for robot, topic in topics.items():
             node.create_subscription(SwarmStatus, topic, _keep(heard, robot), qos)

@@ -35,9 +35,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='FILE',
         help='a JPEG or PNG; say what the models see in it',
     )
-    parser.add_argument(
-        '--nodes', action='store_true', help='print all settings of each node'
-    )
+    parser.add_argument('--nodes', action='store_true', help='print all settings of each node')
 
 
 def run(arguments: argparse.Namespace) -> int:

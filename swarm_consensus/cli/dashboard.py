@@ -91,9 +91,7 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
 
 
-async def _serve(
-    arguments: argparse.Namespace, access: Access, tls: ssl.SSLContext | None
-) -> int:
+async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLContext | None) -> int:
     from aiohttp import web
 
     from swarm_consensus.live.listener import Listener

@@ -117,9 +117,7 @@ def _message(message: object, data: msgspec.Raw, receiver: str) -> str:
 
 
 def _append(message: AppendEntries) -> str:
-    entries = '; '.join(
-        f'{entry.index}@{entry.term} {_entry(entry)}' for entry in message.entries
-    )
+    entries = '; '.join(f'{entry.index}@{entry.term} {_entry(entry)}' for entry in message.entries)
     return (
         f'AppendEntries term {message.term} after {message.prev_index}@{message.prev_term} '
         f'commit {message.commit}: [{entries}]'

@@ -33,7 +33,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     delete.add_argument('key')
     for below in (put, delete):
         below.add_argument(
-            '--if-version', type=int, default=-1, metavar='N',
+            '--if-version',
+            type=int,
+            default=-1,
+            metavar='N',
             help='only if the key has this version; 0: only if there is no such key',
         )
         below.add_argument(
@@ -175,6 +178,10 @@ async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     return 0
 
 
-_QUESTIONS: dict[
-    str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]
-] = {'get': _get, 'put': _put, 'delete': _delete, 'list': _list, 'watch': _watch}
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+    'get': _get,
+    'put': _put,
+    'delete': _delete,
+    'list': _list,
+    'watch': _watch,
+}

@@ -44,9 +44,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _run(given: list[str]) -> int:
-    parser = Parser(
-        prog='swarm', description='Run and use a swarm of robots that decide together.'
-    )
+    parser = Parser(prog='swarm', description='Run and use a swarm of robots that decide together.')
     parser.add_argument(
         '--version', action='store_true', help='show the versions of this package and of ROS'
     )

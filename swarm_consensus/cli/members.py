@@ -124,11 +124,7 @@ def describe(
 
 
 def _commands(
-    robot: str,
-    namespace: str,
-    missing: Sequence[str],
-    gone: Sequence[str],
-    guests: Sequence[str],
+    robot: str, namespace: str, missing: Sequence[str], gone: Sequence[str], guests: Sequence[str]
 ) -> list[str]:
     """Return how robots are let into the log and let go."""
     asked = f'swarm members --robot {robot}' + (f' --namespace {namespace}' if namespace else '')

@@ -124,9 +124,7 @@ async def _signal(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
 
 async def _cancel(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
     return _tell(
-        await client.cancel_mission(
-            arguments.mission, arguments.reason, timeout=arguments.timeout
-        )
+        await client.cancel_mission(arguments.mission, arguments.reason, timeout=arguments.timeout)
     )
 
 
@@ -150,9 +148,7 @@ async def _query(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
 
 async def _wait(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
     while True:
-        found = await client.mission(
-            arguments.mission, count_max=1, timeout=arguments.timeout
-        )
+        found = await client.mission(arguments.mission, count_max=1, timeout=arguments.timeout)
         mission = found.raise_for_status().missions[0]
         if mission.status.closed:
             break
@@ -172,9 +168,7 @@ def _tell(change: MissionChange) -> int:
     return 1
 
 
-_QUESTIONS: dict[
-    str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]
-] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
     'list': _list,
     'show': _show,
     'begin': _begin,

@@ -77,9 +77,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='folder for the picture of a search (default: build/sim)',
     )
     parser.add_argument(
-        '--headless',
-        action='store_true',
-        help='no effect: there is no window without --gui',
+        '--headless', action='store_true', help='no effect: there is no window without --gui'
     )
 
 

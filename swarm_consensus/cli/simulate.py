@@ -32,11 +32,7 @@ class _Kind:
 
 
 _STORM = _Kind(
-    run_seed,
-    outcome_of,
-    storm_report.description,
-    storm_report.failure_text,
-    storm_report.command,
+    run_seed, outcome_of, storm_report.description, storm_report.failure_text, storm_report.command
 )
 _AGREED = _Kind(
     arena.run_seed,
@@ -50,9 +46,7 @@ _AGREED = _Kind(
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        '--agreed',
-        action='store_true',
-        help='test the leaderless agreement instead of the log',
+        '--agreed', action='store_true', help='test the leaderless agreement instead of the log'
     )
     parser.add_argument('--seed', type=int, help='run only this seed; it always gives the same run')
     parser.add_argument(
@@ -70,9 +64,7 @@ def run(arguments: argparse.Namespace) -> int:
     kind = _AGREED if arguments.agreed else _STORM
     if arguments.seed is None:
         return _many(kind, arguments.base, arguments.seeds, arguments.jobs)
-    report, error, trace = kind.run_seed(
-        arguments.seed, TRACE_LINES_MAX if arguments.trace else 0
-    )
+    report, error, trace = kind.run_seed(arguments.seed, TRACE_LINES_MAX if arguments.trace else 0)
     if trace.lines:
         print('\n'.join(trace.lines))
     if report is not None:

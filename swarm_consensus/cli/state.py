@@ -22,9 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
     get = action('get', 'Print the content of a key; exit code 1 if there is none.')
-    get.add_argument(
-        '--raw', action='store_true', help='print only the bytes of the register'
-    )
+    get.add_argument('--raw', action='store_true', help='print only the bytes of the register')
     put = action('put', 'Set a register; of concurrent values the last one wins.')
     put.add_argument(
         '--all',
@@ -118,9 +116,7 @@ async def _remove(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
 
 async def _increment(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
     return _tell(
-        await client.shared.increment(
-            arguments.key, arguments.amount, timeout=arguments.timeout
-        )
+        await client.shared.increment(arguments.key, arguments.amount, timeout=arguments.timeout)
     )
 
 
@@ -148,9 +144,7 @@ async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     return 0
 
 
-_QUESTIONS: dict[
-    str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]
-] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
     'get': _get,
     'put': _put,
     'add': _add,

@@ -49,9 +49,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     cancel.add_argument('task')
     cancel.add_argument('why', nargs='?', default='', help='recorded as the reason')
     listing.add_argument('task', nargs='?', default='', help='only this one')
-    listing.add_argument(
-        '--ended', action='store_true', help='also tasks that have ended'
-    )
+    listing.add_argument('--ended', action='store_true', help='also tasks that have ended')
     listing.add_argument('--prefix', default='', help='only names with this prefix')
 
 

@@ -46,9 +46,7 @@ _OVER = (Phase.DOWN, Phase.ENDED, Phase.FAILED)
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument('file', type=file_name, help='the swarm.yaml')
-    parser.add_argument(
-        '--robots', help='run only these robots, joined by commas (default: all)'
-    )
+    parser.add_argument('--robots', help='run only these robots, joined by commas (default: all)')
     parser.add_argument(
         '--guests',
         help='run these guests, which the file does not name, joined by commas (needs `membership: '

@@ -24,12 +24,7 @@ from swarm_consensus.client.errors import (
     RobotNotFoundError,
     SwarmClientError,
 )
-from swarm_consensus.client.event_log_values import (
-    AppendedRecords,
-    LogPage,
-    LogRecord,
-    StreamList,
-)
+from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
 from swarm_consensus.client.fleet import FleetMotion, ReleasedStops
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEventKind, KeyRange
 from swarm_consensus.client.memories import MemoryList, RecalledMemory, RememberOutcome
@@ -42,12 +37,7 @@ from swarm_consensus.client.mission_values import (
     MissionRun,
 )
 from swarm_consensus.client.models import Contribution, Merged, ModelParameters
-from swarm_consensus.client.objects import (
-    MapObject,
-    ObjectChange,
-    ObjectChangeKind,
-    ObjectList,
-)
+from swarm_consensus.client.objects import MapObject, ObjectChange, ObjectChangeKind, ObjectList
 from swarm_consensus.client.shared_values import SharedEvent, SharedOutcome, SharedReading
 from swarm_consensus.client.swarm_client import SwarmClient
 from swarm_consensus.client.task_worker import AssignedTask, TaskEnd

@@ -64,9 +64,13 @@ class MemberChanges:
 
     def _has_changed(self, member: Member) -> bool:
         known = self._known.get(member.robot)
-        return known is None or (known.alive, known.guest) != (member.alive, member.guest) or (
-            # Another robot may not have heard of it yet.
-            member.incarnation > known.incarnation
+        return (
+            known is None
+            or (known.alive, known.guest) != (member.alive, member.guest)
+            or (
+                # Another robot may not have heard of it yet.
+                member.incarnation > known.incarnation
+            )
         )
 
 

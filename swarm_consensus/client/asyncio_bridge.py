@@ -323,9 +323,7 @@ class _ClientThread:
             self._died(error)
             logging.getLogger(__name__).exception('the thread of the client has failed')
 
-    def run(
-        self, work: Callable[[Any], object], failed: Callable[[Exception], object]
-    ) -> None:
+    def run(self, work: Callable[[Any], object], failed: Callable[[Exception], object]) -> None:
         """Have something done in the thread, in order; `failed` is told what it raised."""
 
         def attempt() -> None:

@@ -46,10 +46,7 @@ class Call(ABC, Generic[T]):
     """
 
     def __init__(
-        self,
-        timeout: float,
-        discovery_timeout: float,
-        missing: Callable[[], RobotNotFoundError],
+        self, timeout: float, discovery_timeout: float, missing: Callable[[], RobotNotFoundError]
     ) -> None:
         if not timeout > 0.0:
             raise ValueError(f'timeout is {timeout} s, must be greater than 0')

@@ -56,17 +56,10 @@ class RobotConnection:
     """
 
     def __init__(
-        self,
-        node: Node,
-        *,
-        robot: str | Sequence[str],
-        namespace: str,
-        discovery_timeout: float,
+        self, node: Node, *, robot: str | Sequence[str], namespace: str, discovery_timeout: float
     ) -> None:
         if robot and namespace:
-            raise ValueError(
-                f"robot is '{robot}' and namespace is '{namespace}'; give one of them"
-            )
+            raise ValueError(f"robot is '{robot}' and namespace is '{namespace}'; give one of them")
         names = (robot,) if isinstance(robot, str) else tuple(dict.fromkeys(robot))
         if not all(names) and names != ('',):
             raise ValueError(f'the name of a robot is empty in {list(names)}')
@@ -320,9 +313,7 @@ class RobotConnection:
                 lambda callback: self.topics.subscribe(kind, name, callback, self.group, depth=1),
                 convert=convert,
                 # What comes instead says something of the robot, so that has to be found first.
-                found=lambda: (
-                    otherwise is None or robots[self.robots.current].service_is_ready()
-                ),
+                found=lambda: otherwise is None or robots[self.robots.current].service_is_ready(),
                 otherwise=unanswered,
                 timeout=timeout,
                 discovery_timeout=self._discovery_timeout,
@@ -346,11 +337,7 @@ class RobotConnection:
         self.check_open()
         return self.watch(
             self.topics.subscribe(
-                *(kind, name, callback, group),
-                depth=depth,
-                past=past,
-                latched=latched,
-                moved=moved,
+                *(kind, name, callback, group), depth=depth, past=past, latched=latched, moved=moved
             )
         )
 

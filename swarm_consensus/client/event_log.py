@@ -255,10 +255,7 @@ class EventLog(ClientMethods):
         :returns: the `StreamList`.
         """
         return self._read(
-            ReadRecords.Request(),
-            _list_from,
-            lambda why: StreamList(Status.UNKNOWN, why),
-            timeout,
+            ReadRecords.Request(), _list_from, lambda why: StreamList(Status.UNKNOWN, why), timeout
         )
 
     def _read(

@@ -108,10 +108,7 @@ class Robots:
 
 
 def watch_robots(
-    node: Node,
-    group: CallbackGroup,
-    robots: Robots,
-    subscribe: Callable[[int], Subscription],
+    node: Node, group: CallbackGroup, robots: Robots, subscribe: Callable[[int], Subscription]
 ) -> Callable[[], None]:
     """
     Move on whenever another robot serves better; returns what ends that.

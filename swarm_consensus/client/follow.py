@@ -169,13 +169,7 @@ def followed(
 
         ends = [
             connection.topics.subscribe(
-                kind,
-                topic,
-                receive,
-                group,
-                depth=DEPTH,
-                latched=False,
-                moved=follower.read_again,
+                kind, topic, receive, group, depth=DEPTH, latched=False, moved=follower.read_again
             ),
             connection.topics.subscribe(
                 SwarmStatus, 'swarm_status', follower.see_status, group, depth=1

@@ -46,7 +46,11 @@ class Reader(Protocol):
         """Read the decision in force for a subject."""
 
     def read_log(
-        self, from_index: int = 1, count_max: int = 1000, *, linearizable: bool = True,
+        self,
+        from_index: int = 1,
+        count_max: int = 1000,
+        *,
+        linearizable: bool = True,
         timeout: float = 2.0,
     ) -> Future[Reading]:
         """Read decisions in log order."""

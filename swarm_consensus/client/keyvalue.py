@@ -351,12 +351,8 @@ class AsyncioKeyValueMethods(Twin):
         return self._bridge.spawn(lambda client: self._origin(client)._spawn_on_node(renewal))
 
 
-def _expecting(
-    key: str, version: int, index: int, value: bytes | str | None
-) -> KeyValue.Request:
-    request = KeyValue.Request(
-        key=carried(key), expected_version=version, expected_index=index
-    )
+def _expecting(key: str, version: int, index: int, value: bytes | str | None) -> KeyValue.Request:
+    request = KeyValue.Request(key=carried(key), expected_version=version, expected_index=index)
     if value is not None:
         request.expect_value = True
         request.expected_value = octets(value)

@@ -156,11 +156,7 @@ class Lock:
         request_id = uuid.uuid4().hex
         while True:
             claim = await self._calls.put(
-                self.key,
-                self.owner,
-                lease=self._lease,
-                expected_version=0,
-                request_id=request_id,
+                self.key, self.owner, lease=self._lease, expected_version=0, request_id=request_id
             )
             if claim.status in (Status.DECIDED, Status.REFUSED):
                 break

@@ -282,9 +282,7 @@ async def first_ended(loop: Loop, jobs: Iterable[Job[Any]]) -> None:
             await job
 
 
-async def finally_await(
-    work: Awaitable[T], clean_up: Callable[[], Awaitable[object]]
-) -> T:
+async def finally_await(work: Awaitable[T], clean_up: Callable[[], Awaitable[object]]) -> T:
     """
     Await the work and then the clean-up, whatever the work raises.
 

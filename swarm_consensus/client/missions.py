@@ -64,9 +64,7 @@ class MissionMethods(ClientMethods):
         :returns: the `MissionChange`.
         """
         operation = ChangeMission.Request.BEGIN
-        return self._change_mission(
-            operation, mission, name, json_of(input), timeout, request_id
-        )
+        return self._change_mission(operation, mission, name, json_of(input), timeout, request_id)
 
     def run_mission(
         self,
@@ -130,9 +128,7 @@ class MissionMethods(ClientMethods):
             call=LastingGoalCall,
         )
 
-    def wait_mission(
-        self, mission: str, *, timeout: float = math.inf
-    ) -> PollingFuture[MissionRun]:
+    def wait_mission(self, mission: str, *, timeout: float = math.inf) -> PollingFuture[MissionRun]:
         """
         Wait for the end of a mission that somebody has begun.
 
@@ -156,9 +152,7 @@ class MissionMethods(ClientMethods):
     ) -> PollingFuture[MissionChange]:
         """Send a signal to a mission; it arrives once for each request id."""
         operation = ChangeMission.Request.SIGNAL
-        return self._change_mission(
-            operation, mission, name, json_of(payload), timeout, request_id
-        )
+        return self._change_mission(operation, mission, name, json_of(payload), timeout, request_id)
 
     def cancel_mission(
         self, mission: str, reason: str = '', *, timeout: float = 5.0
@@ -172,13 +166,7 @@ class MissionMethods(ClientMethods):
         return self._change_mission(ChangeMission.Request.FORGET, mission, '', '', timeout, '')
 
     def _change_mission(
-        self,
-        operation: int,
-        mission: str,
-        name: str,
-        payload: str,
-        timeout: float,
-        request_id: str,
+        self, operation: int, mission: str, name: str, payload: str, timeout: float, request_id: str
     ) -> PollingFuture[MissionChange]:
         return self._connection.ask(
             ChangeMission,
@@ -199,6 +187,7 @@ class MissionMethods(ClientMethods):
         self, mission: str, query: str, argument: object = None, *, timeout: float = 5.0
     ) -> PollingFuture[MissionAnswer]:
         """Send a query to the code of a mission; the robot must have that code."""
+
         def convert(response: QueryMission.Response) -> MissionAnswer:
             answer = json.loads(response.answer) if response.answered else None
             return MissionAnswer(answer, response.reason)
@@ -213,12 +202,7 @@ class MissionMethods(ClientMethods):
         )
 
     def missions(
-        self,
-        prefix: str = '',
-        *,
-        first: int = 1,
-        count_max: int = 1000,
-        timeout: float = 5.0,
+        self, prefix: str = '', *, first: int = 1, count_max: int = 1000, timeout: float = 5.0
     ) -> PollingFuture[MissionList]:
         """
         Read a page of missions, in order of their names, as this robot knows them.
@@ -229,8 +213,7 @@ class MissionMethods(ClientMethods):
         :returns: the `MissionList`.
         """
         return self._list_missions(
-            ListMissions.Request(prefix=prefix, history_from=first, count_max=count_max),
-            timeout,
+            ListMissions.Request(prefix=prefix, history_from=first, count_max=count_max), timeout
         )
 
     def mission(

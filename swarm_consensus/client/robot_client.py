@@ -20,12 +20,7 @@ from swarm_consensus.srv import Propose, Read
 
 
 class RobotClient(
-    DecisionMethods,
-    AdministrationMethods,
-    KeyValueMethods,
-    MissionMethods,
-    ModelMethods,
-    Features,
+    DecisionMethods, AdministrationMethods, KeyValueMethods, MissionMethods, ModelMethods, Features
 ):
     """
     What `SwarmClient` is, and what works for `AsyncioSwarmClient` in its thread.

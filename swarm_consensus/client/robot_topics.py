@@ -133,9 +133,7 @@ class RobotTopics:
             kind,
             self._prefixes[place] + name,
             callback,
-            QoSProfile(
-                depth=depth, reliability=ReliabilityPolicy.RELIABLE, durability=durability
-            ),
+            QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE, durability=durability),
             callback_group=group,
             event_callbacks=NO_EVENTS,
         )

@@ -44,6 +44,4 @@ class SwarmClient(RobotClient):
         :param timeout: how long to look for the robot, s.
         :param options: further ones of `AsyncioSwarmClient`.
         """
-        return AsyncioSwarmClient(
-            robot, namespace=namespace, discovery_timeout=timeout, **options
-        )
+        return AsyncioSwarmClient(robot, namespace=namespace, discovery_timeout=timeout, **options)

@@ -105,9 +105,7 @@ class WorkerCalls(Protocol):
     def _stop_time(self) -> Awaitable[float | None]:
         """Ask how many seconds the robot may take to stop."""
 
-    def _report(
-        self, task: str, award: int, kind: int, reason: str
-    ) -> Awaitable[ReportAnswer]:
+    def _report(self, task: str, award: int, kind: int, reason: str) -> Awaitable[ReportAnswer]:
         """Say how a task ended."""
 
     def data(self, task: str, *, linearizable: bool = True) -> Awaitable[KeyRange]:

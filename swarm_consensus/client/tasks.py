@@ -426,7 +426,5 @@ def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutco
 
 
 _RESULTS = {
-    reason: status
-    for kind in (TASKS, TASKS_WITH_DATA)
-    for status, reason in kind.reasons.items()
+    reason: status for kind in (TASKS, TASKS_WITH_DATA) for status, reason in kind.reasons.items()
 }

@@ -108,9 +108,7 @@ def played(
     return twin
 
 
-def unchanged(
-    method: Callable[Concatenate[OriginT, P], T],
-) -> Callable[Concatenate[Twin, P], T]:
+def unchanged(method: Callable[Concatenate[OriginT, P], T]) -> Callable[Concatenate[Twin, P], T]:
     """Return the twin of a method that returns an object which works with either client."""
 
     def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:

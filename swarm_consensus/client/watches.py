@@ -33,9 +33,7 @@ def concerns(decision: Decision, subject: str) -> bool:
 
     :param subject: 'sign' is also asked by 'sign/object_17'; empty: every subject.
     """
-    return (
-        not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
-    )
+    return not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
 
 
 def overrun() -> OverrunError:
@@ -62,9 +60,7 @@ class DecisionFilter:
 
     def concerns(self, decision: Decision) -> bool:
         """Return whether a decision is of the kind that the watch wants."""
-        return concerns(decision, self._subject) and (
-            decision.answered or not self._answered_only
-        )
+        return concerns(decision, self._subject) and (decision.answered or not self._answered_only)
 
     def wants(self, decision: Decision) -> bool:
         """Return whether to pass on a decision, and remember it."""

@@ -16,11 +16,7 @@ import signal
 import subprocess
 import sys
 
-from swarm_consensus.composition.fork_server import (
-    ForkedProcess,
-    ForkServer,
-    can_be_forked,
-)
+from swarm_consensus.composition.fork_server import ForkedProcess, ForkServer, can_be_forked
 from swarm_consensus.protocols.values import value
 
 _PR_SET_PDEATHSIG = 1

@@ -71,9 +71,7 @@ def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:
         executable=VIEW_NODE,
         name=VIEW_NODE,
         namespace='/',
-        parameters=parameters
-        | {'swarm': swarm.name}
-        | qos_parameters(VIEW_NODE, '', swarm.topics),
+        parameters=parameters | {'swarm': swarm.name} | qos_parameters(VIEW_NODE, '', swarm.topics),
         remappings=remappings_of_all(VIEW_NODE, _namespaces(swarm), swarm.topics),
         environment=middleware.environment(swarm.network),
         files=middleware.files(swarm.network),
@@ -181,11 +179,7 @@ def _models(robot: Robot) -> dict[str, Value]:
             trials.append(f'{name}/{inference.name}')
     if not shared:
         return {}
-    return {
-        'models': list(shared),
-        'model_files': list(shared.values()),
-        'model_trials': trials,
-    }
+    return {'models': list(shared), 'model_files': list(shared.values()), 'model_trials': trials}
 
 
 def _inference(swarm: Swarm, robot: Robot, inference: Inference) -> dict[str, Value]:

@@ -13,12 +13,7 @@ from swarm_consensus.composition.task_parameters import TASK_PARAMETERS
 from swarm_consensus.composition.track_parameters import TRACK_PARAMETERS
 
 CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'swarm',
-        '',
-        'Name of the swarm. Frames of other swarms are dropped.',
-        required=True,
-    ),
+    Parameter('swarm', '', 'Name of the swarm. Frames of other swarms are dropped.', required=True),
     Parameter('robot', '', 'Name of this robot, unique in the swarm.', required=True),
     Parameter(
         'robots',
@@ -33,9 +28,7 @@ CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
         'Empty: `swarm members --robot <name>`.',
     ),
     Parameter(
-        'subjects',
-        [],
-        'Names of the subjects; `subject.<name>.<key>` has the policy of each.',
+        'subjects', [], 'Names of the subjects; `subject.<name>.<key>` has the policy of each.'
     ),
     Parameter(
         'streams',
@@ -48,11 +41,7 @@ CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
         'Keep what happens as the streams `decisions`, `evidence`, `objects`, `tasks`, `missions`, '
         '`mission_steps` and `members`.',
     ),
-    Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter(
         'storage_folder',
         '',

@@ -91,8 +91,7 @@ def _lines() -> Iterator[str]:
     yield from _section('simulation', SIMULATION)
     yield ''
     yield from _comment(
-        SUBJECT.description + " The policy of 'sign' also applies to 'sign/object_17'.",
-        '',
+        SUBJECT.description + " The policy of 'sign' also applies to 'sign/object_17'.", ''
     )
     yield 'subjects:'
     yield '  sign:'

@@ -116,12 +116,7 @@ def _labels_max(swarm: Swarm) -> int:
 
 
 def _halves(direction: str, percent: int, first: Any, second: Any) -> Panel:
-    return {
-        'first': first,
-        'second': second,
-        'direction': direction,
-        'splitPercentage': percent,
-    }
+    return {'first': first, 'second': second, 'direction': direction, 'splitPercentage': percent}
 
 
 def _space(topic: str, frame: str) -> Panel:

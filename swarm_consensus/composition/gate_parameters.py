@@ -16,11 +16,7 @@ GATE_ENABLED = Parameter(
 )
 
 VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter(
         'message',
         'auto',
@@ -45,9 +41,7 @@ VELOCITY_GATE_PARAMETERS: tuple[Parameter, ...] = (
         minimum=0.0,
         maximum=1.0,
     ),
-    Parameter(
-        'angular_at_rest', 0.02, 'Likewise, turning.', 'rad/s', minimum=0.0, maximum=1.0
-    ),
+    Parameter('angular_at_rest', 0.02, 'Likewise, turning.', 'rad/s', minimum=0.0, maximum=1.0),
 )
 
 

@@ -6,15 +6,9 @@ from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.place_parameters import PLACE_PARAMETERS
 
 INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
-    Parameter(
-        'robot',
-        '',
-        'Name of this robot in its beliefs. Empty: the last part of the namespace.',
+        'robot', '', 'Name of this robot in its beliefs. Empty: the last part of the namespace.'
     ),
     Parameter(
         'task',
@@ -24,9 +18,7 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
         choices=('classification', 'detection'),
     ),
     Parameter(
-        'subject',
-        '',
-        'The subject on which a classifier gives evidence. A detector has none.',
+        'subject', '', 'The subject on which a classifier gives evidence. A detector has none.'
     ),
     Parameter(
         'subject_from',
@@ -63,11 +55,7 @@ INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
         choices=('auto', 'best_effort', 'reliable'),
     ),
     Parameter('model', '', 'Path of the ONNX model.', required=True, file=True),
-    Parameter(
-        'model_hash',
-        '',
-        'SHA-256 that the model file must have, in hex. Empty: any.',
-    ),
+    Parameter('model_hash', '', 'SHA-256 that the model file must have, in hex. Empty: any.'),
     Parameter(
         'exchange',
         '',

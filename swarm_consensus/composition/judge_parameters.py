@@ -5,23 +5,12 @@ from __future__ import annotations
 from swarm_consensus.composition.parameter import Parameter
 
 JUDGE_PARAMETERS: tuple[Parameter, ...] = (
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
-    Parameter(
-        'robot',
-        '',
-        'Name of this robot in its beliefs. Empty: the last part of the namespace.',
+        'robot', '', 'Name of this robot in its beliefs. Empty: the last part of the namespace.'
     ),
     Parameter('subject', '', 'The subject on which the model gives evidence.', required=True),
-    Parameter(
-        'labels',
-        [],
-        'The possible answers, in the order of the subject.',
-        element=str,
-    ),
+    Parameter('labels', [], 'The possible answers, in the order of the subject.', element=str),
     Parameter(
         'question',
         '',
@@ -44,17 +33,10 @@ JUDGE_PARAMETERS: tuple[Parameter, ...] = (
         'key_file', '', 'File with the API key, and nothing else. Empty: there is none.', file=True
     ),
     Parameter(
-        'request',
-        '',
-        'Further fields of each request, as a JSON object. `null` takes a field out.',
+        'request', '', 'Further fields of each request, as a JSON object. `null` takes a field out.'
     ),
     Parameter(
-        'timeout',
-        30.0,
-        'An answer that takes longer is none.',
-        's',
-        minimum=0.1,
-        maximum=3600.0,
+        'timeout', 30.0, 'An answer that takes longer is none.', 's', minimum=0.1, maximum=3600.0
     ),
     Parameter(
         'period',

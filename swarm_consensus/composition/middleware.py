@@ -192,9 +192,7 @@ def _describes_transports(network: Network) -> bool:
     """Whether a Fast DDS profile of ours says how datagrams are sent."""
     if _interface(network) or network.transport == _LOCALHOST_UDP:
         return True
-    return (
-        _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
-    )
+    return _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
 
 
 def _reaches_out(network: Network) -> bool:

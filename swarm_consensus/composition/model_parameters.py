@@ -5,18 +5,8 @@ from __future__ import annotations
 from swarm_consensus.composition.parameter import Parameter
 
 MODEL_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'models',
-        [],
-        'Names of the models whose parameters the robots share.',
-        element=str,
-    ),
-    Parameter(
-        'model_files',
-        [],
-        'Paths of their ONNX files, in the same order.',
-        element=str,
-    ),
+    Parameter('models', [], 'Names of the models whose parameters the robots share.', element=str),
+    Parameter('model_files', [], 'Paths of their ONNX files, in the same order.', element=str),
     Parameter(
         'model_trials',
         [],

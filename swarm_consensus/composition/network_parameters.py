@@ -26,9 +26,7 @@ NETWORK_PARAMETERS: tuple[Parameter, ...] = (
         element=str,
     ),
     Parameter(
-        'interface',
-        '',
-        'Network interface that DDS uses, by name or IPv4 address. Empty: all.',
+        'interface', '', 'Network interface that DDS uses, by name or IPv4 address. Empty: all.'
     ),
     Parameter(
         'middleware',

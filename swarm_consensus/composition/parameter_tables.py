@@ -86,8 +86,7 @@ def parameter_tables() -> str:
             '`namespaces`.',
         ),
         _table(
-            '`view_node` (by itself, or with `view:=true` and `swarm up --view`)',
-            VIEW_PARAMETERS,
+            '`view_node` (by itself, or with `view:=true` and `swarm up --view`)', VIEW_PARAMETERS
         ),
         _table('Section `network`', NETWORK.parameters),
         _table('Section `storage`', STORAGE.parameters),

@@ -75,7 +75,7 @@ def read_quantity(text: str, unit: str) -> Decimal | None:
     terms = []
     while term := _TERM.match(rest):
         terms.append((_decimal(term[1]), term[2]))
-        rest = rest[term.end():]
+        rest = rest[term.end() :]
     if is_duration and terms and re.fullmatch(_NUMBER, rest):
         raise ValueError(f'but {rest} has no unit; write it like 1h30min')
     if rest or not terms or (len(terms) > 1 and not is_duration):

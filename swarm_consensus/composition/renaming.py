@@ -16,12 +16,7 @@ from swarm_consensus.composition.topics import NAMES
 TOPIC_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('name', '', 'New name, relative to the namespace of the robot. Empty: no change.'),
     Parameter(
-        'depth',
-        0,
-        'DDS history depth. 0: no change.',
-        'messages',
-        minimum=0,
-        maximum=10_000,
+        'depth', 0, 'DDS history depth. 0: no change.', 'messages', minimum=0, maximum=10_000
     ),
     Parameter(
         'reliability',

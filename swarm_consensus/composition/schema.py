@@ -78,10 +78,7 @@ CONSENSUS = Section(
     },
 )
 INFERENCE = Section(
-    'inference',
-    'One inference_node for each entry.',
-    INFERENCE_PARAMETERS,
-    {'robot': 'robots'},
+    'inference', 'One inference_node for each entry.', INFERENCE_PARAMETERS, {'robot': 'robots'}
 )
 JUDGE = Section(
     'judges',
@@ -117,11 +114,7 @@ STREAM = Section(
     'Streams of the event log, which each robot keeps on its disk.',
     STREAM_PARAMETERS,
 )
-AGENTS = Section(
-    'agents',
-    'What language models may change through `swarm mcp`.',
-    AGENT_PARAMETERS,
-)
+AGENTS = Section('agents', 'What language models may change through `swarm mcp`.', AGENT_PARAMETERS)
 MEMORY = Section(
     'memories.<kind>',
     'What may leave a robot of what it remembers, and when it is forgotten; for each kind.',

@@ -42,9 +42,7 @@ def simulated(
     namespaces = [robot.namespace for robot in everybody]
     # Who drives to places has to know where it is.
     frames = [
-        str(robot.worker.get('map_frame', 'map'))
-        for robot in everybody
-        if robot.worker is not None
+        str(robot.worker.get('map_frame', 'map')) for robot in everybody if robot.worker is not None
     ]
     driven: dict[str, Value] = {}
     if frames:

@@ -12,17 +12,9 @@ SIMULATION_PARAMETERS: tuple[Parameter, ...] = (
         'Absolute namespace of each robot, in the same order. Empty: `/<robot>`.',
         element=str,
     ),
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
-    Parameter(
-        'seed',
-        1,
-        'Seed for the places of objects and robots.',
-        minimum=0,
-        maximum=2**31 - 1,
+        'seed', 1, 'Seed for the places of objects and robots.', minimum=0, maximum=2**31 - 1
     ),
     Parameter('objects', 8, 'How many objects stand in the world.', minimum=1, maximum=12),
     Parameter(
@@ -37,8 +29,7 @@ SIMULATION_PARAMETERS: tuple[Parameter, ...] = (
     Parameter(
         'real_time_factor',
         1.0,
-        'How much faster than real time the world runs, if this machine can. 0: as fast as it '
-        'can.',
+        'How much faster than real time the world runs, if this machine can. 0: as fast as it can.',
         minimum=0.0,
         maximum=100.0,
         tunable=True,
@@ -105,10 +96,6 @@ SIMULATION_PARAMETERS: tuple[Parameter, ...] = (
         minimum=0.0,
         maximum=1000.0,
     ),
-    Parameter(
-        'image_width', 64, 'Width of the pictures.', 'pixels', minimum=16, maximum=1280
-    ),
-    Parameter(
-        'image_height', 48, 'Height of the pictures.', 'pixels', minimum=16, maximum=960
-    ),
+    Parameter('image_width', 64, 'Width of the pictures.', 'pixels', minimum=16, maximum=1280),
+    Parameter('image_height', 48, 'Height of the pictures.', 'pixels', minimum=16, maximum=960),
 )

@@ -37,11 +37,7 @@ STREAM_PARAMETERS: tuple[Parameter, ...] = (
         minimum=1,
         maximum=16_777_216,
     ),
-    Parameter(
-        'compacted',
-        False,
-        'Keep only the newest record of each key.',
-    ),
+    Parameter('compacted', False, 'Keep only the newest record of each key.'),
     Parameter(
         'copies',
         1,

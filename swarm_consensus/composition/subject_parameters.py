@@ -23,16 +23,10 @@ SUBJECT_PARAMETERS: tuple[Parameter, ...] = (
         choices=('fused', 'agreed', 'committed'),
     ),
     Parameter(
-        'confidence',
-        0.8,
-        'Probability that the best label must reach.',
-        minimum=0.0,
-        maximum=1.0,
+        'confidence', 0.8, 'Probability that the best label must reach.', minimum=0.0, maximum=1.0
     ),
     Parameter(
-        'quorum',
-        'majority',
-        'How many robots must have evidence: `majority`, `all` or a number.',
+        'quorum', 'majority', 'How many robots must have evidence: `majority`, `all` or a number.'
     ),
     Parameter(
         'settle',

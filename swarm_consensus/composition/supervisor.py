@@ -155,9 +155,7 @@ class Supervisor:
             return dict(self._states)
 
     def wait(
-        self,
-        holds: Callable[[dict[str, ProcessState]], bool],
-        timeout: float | None = None,
+        self, holds: Callable[[dict[str, ProcessState]], bool], timeout: float | None = None
     ) -> bool:
         """
         Wait until something holds for the states of the processes.

@@ -11,13 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import cast
 
-from swarm_consensus.composition.draft import (
-    InferenceDraft,
-    RobotDraft,
-    Settings,
-    SwarmDraft,
-    text,
-)
+from swarm_consensus.composition.draft import InferenceDraft, RobotDraft, Settings, SwarmDraft, text
 from swarm_consensus.composition.label_files import LabelFiles
 from swarm_consensus.composition.name_rules import NameKind, name_problem
 from swarm_consensus.composition.parameter import Value
@@ -181,9 +175,7 @@ def _folder(settings: Settings, base: Path) -> str:
     return '' if folder is None or not folder.value else str(resolve(text(folder), base))
 
 
-def _with_paths(
-    parameters: dict[str, Value], section: Section, folder: Path
-) -> dict[str, Value]:
+def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) -> dict[str, Value]:
     """Return the parameters with the files that they name as absolute paths."""
     for parameter in section.parameters:
         name = parameters.get(parameter.name)

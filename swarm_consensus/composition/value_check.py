@@ -14,12 +14,7 @@ from typing import cast
 from swarm_consensus.composition.parameter import Parameter, Value
 from swarm_consensus.composition.problems import did_you_mean
 
-TYPE_NAMES = {
-    bool: 'true or false',
-    int: 'a whole number',
-    float: 'a number',
-    str: 'text',
-}
+TYPE_NAMES = {bool: 'true or false', int: 'a whole number', float: 'a number', str: 'text'}
 
 
 def element_type(parameter: Parameter) -> type:

@@ -8,11 +8,7 @@ from swarm_consensus.composition.parameter import Parameter
 MARKERS_TOPIC = 'swarm_markers'
 
 VIEW_PARAMETERS: tuple[Parameter, ...] = (
-    Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter('swarm', '', 'Name of the swarm to show. Empty: the first one that is heard.'),
     Parameter(
         'frame_id',

@@ -15,11 +15,7 @@ WORKER_TYPE = Parameter(
 
 NAV_WORKER_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('robot', '', 'Name of this robot. Empty: the last part of its namespace.'),
-    Parameter(
-        'autostart',
-        True,
-        'Configure and activate at start, without a lifecycle manager.',
-    ),
+    Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),
     Parameter('map_frame', 'map', 'Frame of the places of tasks.'),
     Parameter(
         'base_frame',

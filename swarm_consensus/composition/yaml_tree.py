@@ -115,9 +115,7 @@ def read_text(path: Path, shown: str, kind: str = 'swarm.yaml') -> str:
         raise SwarmFileError(shown, [Problem(line, message)]) from None
 
 
-def parse(
-    text: str, shown: str, kind: str = 'swarm.yaml'
-) -> tuple[Tree | None, list[Problem]]:
+def parse(text: str, shown: str, kind: str = 'swarm.yaml') -> tuple[Tree | None, list[Problem]]:
     """
     Parse one YAML document.
 

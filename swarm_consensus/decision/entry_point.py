@@ -77,9 +77,7 @@ def _function(name: str, arguments: tuple[Any, Any], words: str) -> Any:
     try:
         inspect.signature(found).bind(*arguments)
     except TypeError as error:
-        raise ValueError(
-            f"is '{name}', which must take two arguments, {words}: {error}"
-        ) from None
+        raise ValueError(f"is '{name}', which must take two arguments, {words}: {error}") from None
     except ValueError:
         # Built into the interpreter, with no signature to look at; the call will tell.
         pass
@@ -107,10 +105,7 @@ def _module(name: str, module_name: str) -> Any:
 
 
 def call_rule(
-    name: str,
-    policy: Policy,
-    votes: list[dict[str, Any]],
-    subject: dict[str, Any],
+    name: str, policy: Policy, votes: list[dict[str, Any]], subject: dict[str, Any]
 ) -> Result | None:
     """
     Return what a user's rule says: choice, confidence and value; None: nothing.

@@ -13,14 +13,7 @@ import itertools
 from operator import attrgetter
 from typing import Annotated
 
-from swarm_consensus.decision.types import (
-    ANY_REVISION,
-    Command,
-    Decision,
-    Level,
-    Status,
-    no_answer,
-)
+from swarm_consensus.decision.types import ANY_REVISION, Command, Decision, Level, Status, no_answer
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.images import ImageError
 from swarm_consensus.protocols.values import value
@@ -42,18 +35,7 @@ _SUBJECTS = Bounds(length_max=1_000_000)
 # subject, revision, choice, value, confidence, status, index, term, proposer, voters, latency in
 # s, reason; what goes into the log is always at the level COMMITTED
 DecisionRow = tuple[
-    str,
-    int,
-    str,
-    bytes,
-    float,
-    int,
-    int,
-    int,
-    str,
-    tuple[str, ...],
-    float,
-    Annotated[str, _REASON],
+    str, int, str, bytes, float, int, int, int, str, tuple[str, ...], float, Annotated[str, _REASON]
 ]
 
 

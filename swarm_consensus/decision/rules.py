@@ -21,12 +21,7 @@ import math
 import struct
 from typing import TypeVar
 
-from swarm_consensus.decision.ballots import (
-    REASON_CHARACTERS_MAX,
-    Ballot,
-    Outcome,
-    RequestEnd,
-)
+from swarm_consensus.decision.ballots import REASON_CHARACTERS_MAX, Ballot, Outcome, RequestEnd
 from swarm_consensus.decision.entry_point import RuleError, call_rule
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.pooling import Row, bounded, first_best, middle, one_hot, pool
@@ -218,12 +213,7 @@ def _numbers(value: bytes) -> tuple[float, ...]:
 
 
 def _find(
-    policy: Policy,
-    court: Court,
-    votes: list[_Vote],
-    late: bool,
-    before: Outcome,
-    epoch: int,
+    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: Outcome, epoch: int
 ) -> _Finding:
     if not policy.labels and not is_entry_point(policy.fusion):
         if policy.fusion not in MIDDLES:
@@ -329,12 +319,7 @@ def _by_user(
 
 
 def _sure_enough(
-    policy: Policy,
-    court: Court,
-    votes: list[_Vote],
-    late: bool,
-    choice: str,
-    confidence: float,
+    policy: Policy, court: Court, votes: list[_Vote], late: bool, choice: str, confidence: float
 ) -> _Finding:
     """Hold a choice against the confidence that is asked."""
     status = Status.DECIDED

@@ -71,9 +71,7 @@ class StopReleases(ReplicatedType):
         """Return the order of the last stop of each robot that was released."""
         return self._ended
 
-    def apply(
-        self, index: int, time_ms: int, command: ReleaseStops
-    ) -> tuple[ReleaseOutcome, bool]:
+    def apply(self, index: int, time_ms: int, command: ReleaseStops) -> tuple[ReleaseOutcome, bool]:
         """Release the stops that are named."""
         changed = False
         for stop in command.stops:

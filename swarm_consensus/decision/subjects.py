@@ -210,11 +210,7 @@ class Subjects:
         return View(fused.voters, current.policy.labels[best], confidence)
 
     def verdict(
-        self,
-        subject: str,
-        now_ns: int,
-        alive: Collection[str],
-        given: Fused | None = None,
+        self, subject: str, now_ns: int, alive: Collection[str], given: Fused | None = None
     ) -> Verdict | None:
         """
         Return what the evidence decides, or None while the policy says to wait.

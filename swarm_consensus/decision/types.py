@@ -272,9 +272,7 @@ class ObjectTaskCommand:
     request_id: str
     acked: int
     base_index: int
-    operation: Annotated[
-        AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))
-    ]
+    operation: Annotated[AddTaskAtObject | MoveTasks, Kinds(((1, AddTaskAtObject), (2, MoveTasks)))]
 
 
 AnyCommand = (

@@ -103,10 +103,7 @@ def _fit_quietly(network: object, inputs: NDArray[np.float32], truths: NDArray[n
 
 
 def _views(
-    images: NDArray[np.float64],
-    targets: NDArray[np.int64],
-    each: int,
-    random: np.random.Generator,
+    images: NDArray[np.float64], targets: NDArray[np.int64], each: int, random: np.random.Generator
 ) -> tuple[NDArray[np.float32], NDArray[np.int64]]:
     """Return pictures by unknown cameras, shape (n * each, SIDE * SIDE), and their digits."""
     pictures = np.empty((len(images) * each, SIDE * SIDE), dtype=np.float32)

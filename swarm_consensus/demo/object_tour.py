@@ -17,13 +17,7 @@ import signal
 import sys
 import time
 
-from swarm_consensus.client import (
-    AsyncioSwarmClient,
-    MapObject,
-    SwarmClient,
-    TaskState,
-    TaskStatus,
-)
+from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient, TaskState, TaskStatus
 from swarm_consensus.sim.pilot import Map
 from swarm_consensus.sim.settings import read_arena
 from swarm_consensus.simulation.embedded.arena import Arena, rooms

@@ -168,8 +168,9 @@ def _perform(
     os.environ.update(commands[0].environment)
     with (
         log,
-        Supervisor(commands, on_line=lambda label, line: log.write(f'{label} | {line}\n')) as
-        supervisor,
+        Supervisor(
+            commands, on_line=lambda label, line: log.write(f'{label} | {line}\n')
+        ) as supervisor,
         Stage({robot.name: robot.namespace for robot in swarm.robots}) as stage,
     ):
         say(f'starting {len(swarm.robots)} robots as {len(commands)} processes ...')

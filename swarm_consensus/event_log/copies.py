@@ -232,9 +232,7 @@ class Copies:
                 stream = self._stream(partition)
                 if stream is not None:
                     key, copies = partition.key, partition.copies
-                    found.append(
-                        Holding(key.writer, key.stream, copies, stream.start, stream.end)
-                    )
+                    found.append(Holding(key.writer, key.stream, copies, stream.start, stream.end))
         return found
 
     def _on_holdings(self, sender: str, message: StreamHoldings, now_ns: int) -> None:
@@ -297,8 +295,10 @@ class Copies:
         if partition.incoming is not None or now_ns < partition.pause_ns:
             return
         writer, own = partition.key.writer, self._is_own(partition)
-        if (partition.is_open or partition.target < 0) if own else (
-            self._robot not in self._chosen(partition)
+        if (
+            (partition.is_open or partition.target < 0)
+            if own
+            else (self._robot not in self._chosen(partition))
         ):
             return
         stream = self._stream(partition)
@@ -322,17 +322,13 @@ class Copies:
         ]
         return min(found)[3] if found else ''
 
-    def _request(
-        self, partition: Partition, source: str, missing: tuple[int, ...] = ()
-    ) -> None:
+    def _request(self, partition: Partition, source: str, missing: tuple[int, ...] = ()) -> None:
         key, stream = partition.key, self._stream(partition)
         end = 0 if stream is None else stream.end
         checksum = 0 if stream is None else partition.checksum_before(stream, end)
         self._send((source,), StreamFetch(key.writer, key.stream, end, checksum, missing))
 
-    def _on_piece(
-        self, partition: Partition, sender: str, piece: StreamPiece, now_ns: int
-    ) -> None:
+    def _on_piece(self, partition: Partition, sender: str, piece: StreamPiece, now_ns: int) -> None:
         if partition.is_open or now_ns < partition.pause_ns:
             return
         if not piece.count:
@@ -365,9 +361,7 @@ class Copies:
         self._tell_ns = min(self._tell_ns, now_ns + TELL_NS_MAX)
         self._go_on(partition, now_ns, ack=True)
 
-    def _differ(
-        self, partition: Partition, sender: str, piece: StreamPiece, now_ns: int
-    ) -> None:
+    def _differ(self, partition: Partition, sender: str, piece: StreamPiece, now_ns: int) -> None:
         """Take note that another robot has another record where this one has its last."""
         stream = self._stream(partition)
         partition.incoming = None
@@ -387,9 +381,7 @@ class Copies:
 
     # -- serving ----------------------------------------------------------------------------------
 
-    def _on_fetch(
-        self, partition: Partition, sender: str, fetch: StreamFetch, now_ns: int
-    ) -> None:
+    def _on_fetch(self, partition: Partition, sender: str, fetch: StreamFetch, now_ns: int) -> None:
         stream = self._stream(partition)
         own = self._is_own(partition)
         if stream is None or (own and not partition.is_open):

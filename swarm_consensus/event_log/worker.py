@@ -94,11 +94,7 @@ class _Question:
     __slots__ = ('ask', 'done', 'key', 'until_s')
 
     def __init__(
-        self,
-        key: Key,
-        ask: Callable[[Stream], Any],
-        done: Callable[[Any], object],
-        until_s: float,
+        self, key: Key, ask: Callable[[Stream], Any], done: Callable[[Any], object], until_s: float
     ) -> None:
         self.key = key
         self.ask = ask

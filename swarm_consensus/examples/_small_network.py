@@ -18,9 +18,7 @@ Floats = NDArray[np.floating[Any]]
 Arrays = dict[str, Floats]
 
 
-def first_parameters(
-    inputs: int, hidden: int, labels: int, random: np.random.Generator
-) -> Arrays:
+def first_parameters(inputs: int, hidden: int, labels: int, random: np.random.Generator) -> Arrays:
     """Return parameters to begin with (He et al., ICCV 2015, section 2.2)."""
     return {
         'w1': random.normal(0.0, np.sqrt(2.0 / inputs), (inputs, hidden)).astype(np.float32),

@@ -81,9 +81,7 @@ async def go(context: ActivityContext, to: Sequence[float]) -> None:
         new.replace(world() / f'{context.robot}.json')
 
 
-async def alone(
-    context: ActivityContext, where: str, act: Callable[[], Awaitable[None]]
-) -> None:
+async def alone(context: ActivityContext, where: str, act: Callable[[], Awaitable[None]]) -> None:
     """Do something where there is room for one robot, and for none while somebody has closed it."""
     async with (
         SwarmClient.connect(context.robot, timeout=60) as swarm,

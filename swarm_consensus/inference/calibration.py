@@ -88,10 +88,7 @@ def negative_log_likelihood(
 
 
 def expected_calibration_error(
-    logits: NDArray[np.float64],
-    labels: NDArray[np.integer],
-    temperature: float,
-    bins: int = 15,
+    logits: NDArray[np.float64], labels: NDArray[np.integer], temperature: float, bins: int = 15
 ) -> float:
     """
     Mean gap between confidence and accuracy over bins of confidence (Naeini et al., AAAI 2015).

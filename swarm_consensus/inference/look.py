@@ -15,9 +15,7 @@ from swarm_consensus.inference.preprocess import ImagePreprocessor
 LABELS_TOLD_MAX = 3
 
 
-def look(
-    network: Network, picture: bytes, temperature: float, thresholds: Thresholds
-) -> list[str]:
+def look(network: Network, picture: bytes, temperature: float, thresholds: Thresholds) -> list[str]:
     """
     Run a model on a picture, and return what it sees there, a line for each thing.
 

@@ -241,11 +241,9 @@ class ScanPreprocessor:
             )
         if ranges.size == 0:
             raise FrameError('a scan without ranges')
-        fill = {
-            ScanFill.RANGE_MAX: range_max,
-            ScanFill.RANGE_MIN: range_min,
-            ScanFill.ZERO: 0.0,
-        }[self.spec.scan_nan]
+        fill = {ScanFill.RANGE_MAX: range_max, ScanFill.RANGE_MIN: range_min, ScanFill.ZERO: 0.0}[
+            self.spec.scan_nan
+        ]
         clean = np.clip(ranges, range_min, range_max)
         measured = (ranges >= range_min) & (ranges <= measured_max)
         clean[~(measured | np.isinf(ranges))] = fill

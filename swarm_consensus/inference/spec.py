@@ -214,7 +214,7 @@ class Spec:
                     raise ModelError(f'{name} is for detectors: remove it, or set task: detection')
         elif not self.input.is_picture:
             raise ModelError(
-                f"input is {self.input.value!r}, but a detector looks at pictures: set it to "
+                f'input is {self.input.value!r}, but a detector looks at pictures: set it to '
                 "'image' or 'compressed_image'"
             )
         if self.model_hash and not _is_sha256(self.model_hash):

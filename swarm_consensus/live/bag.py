@@ -22,14 +22,7 @@ from std_msgs.msg import String
 from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
-from swarm_consensus.live.graph import (
-    BELIEF,
-    MARKERS,
-    MESSAGES,
-    WORKER,
-    pictures,
-    topics_of,
-)
+from swarm_consensus.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
 from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.nodes.executor import make_context, make_executor
 from swarm_consensus.nodes.offered_qos import qos_text
@@ -48,9 +41,7 @@ DECODED = '/swarm/frames/decoded'
 _BEST_EFFORT = QoSProfile(depth=1000, reliability=ReliabilityPolicy.BEST_EFFORT)
 _RELIABLE = QoSProfile(depth=1000, reliability=ReliabilityPolicy.RELIABLE)
 _LATCHED = QoSProfile(
-    depth=1000,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=1000, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 # Of these late subscribers are told what was before; changes in thousands are not.
 _KEPT = {
@@ -127,9 +118,7 @@ class Bag:
         return len(self._channels)
 
 
-def record(
-    bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], list[str]]
-) -> None:
+def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], list[str]]) -> None:
     """
     Write what is heard, until `stop` is set.
 

@@ -34,9 +34,7 @@ def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
     found = published + [
         (topic, types) for topic, types in taken if BELIEF in types or WORKER in types
     ]
-    return {
-        topic: kind for topic, types in found for kind in types if kind.startswith(MESSAGES)
-    }
+    return {topic: kind for topic, types in found for kind in types if kind.startswith(MESSAGES)}
 
 
 def pictures(node: Node) -> list[str]:

@@ -108,9 +108,7 @@ class Dashboard:
 
     def app(self) -> web.Application:
         """Return the application; who runs it also ends it."""
-        app = web.Application(
-            middlewares=[self._check], client_max_size=REQUEST_BYTES_MAX
-        )
+        app = web.Application(middlewares=[self._check], client_max_size=REQUEST_BYTES_MAX)
         app.router.add_get('/', self._index)
         app.router.add_get('/api/picture', self._picture)
         app.router.add_get('/api/live', self._live)
@@ -141,9 +139,7 @@ class Dashboard:
 
     @web.middleware
     async def _check(
-        self,
-        request: web.Request,
-        handler: Callable[[web.Request], Awaitable[web.StreamResponse]],
+        self, request: web.Request, handler: Callable[[web.Request], Awaitable[web.StreamResponse]]
     ) -> web.StreamResponse:
         host = request.host
         name = host.rpartition(':')[0] if ':' in host.rpartition(']')[2] else host
@@ -337,9 +333,7 @@ class Dashboard:
             return TOO_LATE
 
         problem = await self._ask_any(answering)
-        return _json_response(
-            {'status': 'REFUSED' if problem else 'DECIDED', 'reason': problem}
-        )
+        return _json_response({'status': 'REFUSED' if problem else 'DECIDED', 'reason': problem})
 
     async def _ask_any(self, question: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
         return await self._ask_in_turn(self._clients, await self._look(), question)

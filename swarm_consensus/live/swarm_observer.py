@@ -62,9 +62,7 @@ _TYPES = {
     'swarm_consensus/msg/StopState': StopState,
 }
 _LATCHED = QoSProfile(
-    depth=100,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=100, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 # Whoever looks on must not hold up a robot, nor have anything sent twice.
 _NEWEST = QoSProfile(depth=10, reliability=ReliabilityPolicy.BEST_EFFORT)
@@ -183,9 +181,7 @@ class SwarmObserver:
     def namespace_of(self, robot: str) -> str:
         """Return the namespace of a robot of the swarm; '': it was never heard."""
         with self._lock:
-            return next(
-                (each.namespace for each in self._ours() if each.robot == robot), ''
-            )
+            return next((each.namespace for each in self._ours() if each.robot == robot), '')
 
     def places(self) -> dict[str, Place]:
         """
@@ -271,9 +267,7 @@ class SwarmObserver:
         }[kind]
         self._hear(kind, topic, receive, _QOS[kind])
 
-    def _hear(
-        self, kind: Any, topic: str, receive: Callable[[Any], None], qos: QoSProfile
-    ) -> None:
+    def _hear(self, kind: Any, topic: str, receive: Callable[[Any], None], qos: QoSProfile) -> None:
         self._subscriptions.append(self._node.create_subscription(kind, topic, receive, qos))
 
     # -- what they say -----------------------------------------------------------------------------
@@ -293,10 +287,7 @@ class SwarmObserver:
             seen = self._sights.get((status.swarm, status.robot))
             if seen is not None:
                 status = replace(
-                    status,
-                    sees=seen.sees,
-                    sight_problems=seen.problems,
-                    admission=seen.admission,
+                    status, sees=seen.sees, sight_problems=seen.problems, admission=seen.admission
                 )
             self._picture.tell_status(status, time.monotonic_ns(), stamp_to_ns(message.stamp))
             if station.early_radio is not None:
@@ -394,9 +385,7 @@ class SwarmObserver:
         if self._asked is None or self._asked.namespace != namespace:
             if self._asked is not None:
                 self._asked.close()
-            self._asked = SwarmClient(
-                self._node, namespace=namespace, discovery_timeout=ANSWER_S
-            )
+            self._asked = SwarmClient(self._node, namespace=namespace, discovery_timeout=ANSWER_S)
             # Another robot may have no map.
             with self._lock:
                 self._picture.tell_objects(())

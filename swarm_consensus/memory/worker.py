@@ -12,11 +12,7 @@ from pathlib import Path
 import time
 from typing import TYPE_CHECKING, TypeVar
 
-from swarm_consensus.memory.errors import (
-    LanguageModelError,
-    MemoryStoreDamaged,
-    MemoryStoreError,
-)
+from swarm_consensus.memory.errors import LanguageModelError, MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.sketcher import SketchChange, Sketcher
 from swarm_consensus.memory.store import MemoryStore

@@ -15,12 +15,7 @@ from contextlib import contextmanager
 from random import Random
 from typing import Any, NoReturn
 
-from swarm_consensus.missions.errors import (
-    Cancelled,
-    Continued,
-    HistoryFullError,
-    TimedOutError,
-)
+from swarm_consensus.missions.errors import Cancelled, Continued, HistoryFullError, TimedOutError
 from swarm_consensus.missions.handles import ANY_STEP, ActivityHandle, ChildHandle, TimerHandle
 from swarm_consensus.missions.loop import Future, Task
 from swarm_consensus.missions.payload import pack

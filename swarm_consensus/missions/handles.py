@@ -113,9 +113,7 @@ class ActivityHandle(_Handle):
             which = event.timeout.name.lower().replace('_', '-')
             self.fail(ActivityTimedOutError(f'{what} ran out of {which} time', started))
         else:
-            self.fail(
-                ActivityUnknownError(f'{what} was begun, and how far it came is not known')
-            )
+            self.fail(ActivityUnknownError(f'{what} was begun, and how far it came is not known'))
 
 
 class TimerHandle(_Handle):

@@ -204,8 +204,7 @@ class Interpreter(Run):
             raise NonDeterminismError(
                 self._where(),
                 self.position,
-                f'the code {waits}, but event {self.position} of its history is '
-                f'{describe(event)}',
+                f'the code {waits}, but event {self.position} of its history is {describe(event)}',
             )
         command, place = pending[0]
         if not _fits(command, event):

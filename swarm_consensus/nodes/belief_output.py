@@ -29,9 +29,7 @@ class BeliefOutput:
 
     unit = 'beliefs'
 
-    def __init__(
-        self, node: ManagedNode, robot: str, spec: Spec, numbers: Iterator[int]
-    ) -> None:
+    def __init__(self, node: ManagedNode, robot: str, spec: Spec, numbers: Iterator[int]) -> None:
         self._node = node
         self._numbers = numbers
         self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
@@ -41,9 +39,7 @@ class BeliefOutput:
             Belief,
             'belief',
             QoSProfile(
-                history=HistoryPolicy.KEEP_LAST,
-                depth=DEPTH,
-                reliability=ReliabilityPolicy.RELIABLE,
+                history=HistoryPolicy.KEEP_LAST, depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE
             ),
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )

@@ -97,9 +97,7 @@ class ConsensusNode(ManagedNode):
 
     def configure(self) -> None:
         """Read the parameters and create the entities."""
-        values = self._settings.declare(
-            p for p in CONSENSUS_PARAMETERS if p.name != 'autostart'
-        )
+        values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name != 'autostart')
         self._settings.declare(named_parameters(values))
         self._settings.warn_of_unknown()
         try:

@@ -183,8 +183,7 @@ def has_copies(values: Mapping[str, Any]) -> bool:
     found = False
     for stream in map(str, values.get('streams', ())):
         copies, acks = (
-            int(values[stream_parameter_name(stream, key)])
-            for key in ('copies', 'acks')
+            int(values[stream_parameter_name(stream, key)]) for key in ('copies', 'acks')
         )
         if acks > copies:
             raise ValueError(
@@ -347,9 +346,7 @@ def trials_from(values: Mapping[str, Any]) -> dict[str, frozenset[str]]:
 
     :raises ValueError: one of a model that the robot does not share.
     """
-    nodes: dict[str, set[str]] = {
-        str(name): set() for name in values['models']
-    }
+    nodes: dict[str, set[str]] = {str(name): set() for name in values['models']}
     for entry in values['model_trials']:
         model, _, node = str(entry).partition('/')
         if model not in nodes or not node:

@@ -45,7 +45,9 @@ class DetectionOutput:
         self._recent = RecentResults()
         overriding = QoSOverridingOptions.with_default_policies
         self._publisher = node.create_lifecycle_publisher(
-            Detection2DArray, 'detections', QoSProfile(depth=DEPTH),
+            Detection2DArray,
+            'detections',
+            QoSProfile(depth=DEPTH),
             qos_overriding_options=overriding(),
         )
         self._pictures = node.create_lifecycle_publisher(

@@ -120,9 +120,7 @@ class InferenceNode(ManagedNode):
         self._level = DiagnosticStatus.OK
         self._complained, self._complained_at = '', 0.0
         self._worker = Worker(
-            self.process,
-            self._worker_failed,
-            slots=values['subjects_max'] if self._by_frame else 1,
+            self.process, self._worker_failed, slots=values['subjects_max'] if self._by_frame else 1
         )
         self._adoption = ModelAdoption(
             spec, values['held_out'], values['trial_margin'], self._swap, self._worker_failed

@@ -69,11 +69,7 @@ def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
 
 def makers() -> Mapping[str, Callable[[Any, int], Memory | None]]:
     """Return what makes a memory of a message, by topic."""
-    return {
-        'decision': Decisions(),
-        'task_events': ended_task,
-        'mission_events': ended_mission,
-    }
+    return {'decision': Decisions(), 'task_events': ended_task, 'mission_events': ended_mission}
 
 
 def _words(name: str) -> str:

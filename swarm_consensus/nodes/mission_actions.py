@@ -28,10 +28,7 @@ from swarm_consensus.nodes.action_client import ActionClient, goal_id
 from swarm_consensus.nodes.action_types import action_of
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.message_fields import fill, plain
-from swarm_consensus.nodes.mission_activities import (
-    ActivityContext,
-    OutcomeUnknown,
-)
+from swarm_consensus.nodes.mission_activities import ActivityContext, OutcomeUnknown
 from swarm_consensus.nodes.orphan_goals import DISCOVERY_S, RETRY_S, OrphanCanceller
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.goal_journal import GoalJournal

@@ -30,9 +30,7 @@ class ActivityThreads:
     :param robot: its name.
     """
 
-    def __init__(
-        self, registry: Registry, put: Callable[[Input], object], robot: str = ''
-    ) -> None:
+    def __init__(self, registry: Registry, put: Callable[[Input], object], robot: str = '') -> None:
         self._registry = registry
         self._put = put
         self._robot = robot

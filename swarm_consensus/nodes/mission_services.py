@@ -82,9 +82,7 @@ class MissionServices(NodePart):
             raise StartError(str(error)) from None
         if context.config.guest and (missions or activities):
             # Whose a mission is, and how far it has come, is in the log.
-            self._node.get_logger().info(
-                'a guest of the swarm runs no missions and no activities'
-            )
+            self._node.get_logger().info('a guest of the swarm runs no missions and no activities')
         self._robot = context.config.robot
         self._threads: ActivityThreads | None = None
         self._keys = itertools.count(1)

@@ -278,9 +278,7 @@ class ModelServices(NodePart):
         try:
             if self._driver is None:
                 raise ParametersError(INACTIVE)
-            ready, data, architecture = await self._in_worker(
-                lambda: self._read(request.model)
-            )
+            ready, data, architecture = await self._in_worker(lambda: self._read(request.model))
         except ParametersError as error:
             response.reason = str(error)
             return response

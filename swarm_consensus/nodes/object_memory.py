@@ -67,9 +67,7 @@ class ObjectMemory:
         self._path = path
         return known
 
-    def save(
-        self, known: Sequence[Remembered], now_s: float, frame: FrameName = MAP_FRAME
-    ) -> None:
+    def save(self, known: Sequence[Remembered], now_s: float, frame: FrameName = MAP_FRAME) -> None:
         """
         Write what is known, if that is worth it.
 

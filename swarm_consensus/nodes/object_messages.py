@@ -45,9 +45,7 @@ def label_scores(objects: Objects, decided: Decided) -> list[dict[str, float]]:
     return scores
 
 
-def detections_to_serialized(
-    objects: Objects, frame: str, decided: Decided = undecided
-) -> bytes:
+def detections_to_serialized(objects: Objects, frame: str, decided: Decided = undecided) -> bytes:
     """Return the Detection3DArray."""
     return things_to_serialized(
         Things(
@@ -80,12 +78,7 @@ def map_to_serialized(
         return writer.data()
     writer.number('I', 4, len(objects))
     numbers = np.concatenate(
-        (
-            objects.positions,
-            objects.covariances.reshape(-1, 9),
-            objects.velocities,
-            objects.sizes,
-        ),
+        (objects.positions, objects.covariances.reshape(-1, 9), objects.velocities, objects.sizes),
         axis=1,
     )
     for identity, scores, voters, row in zip(

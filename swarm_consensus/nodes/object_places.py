@@ -30,9 +30,7 @@ class ObjectPlaces:
             return None
         self._identities, self._due_s = objects.identities, now_s + PERIOD_S
         places = {}
-        for identity, position in zip(
-            objects.identities, objects.positions.tolist(), strict=True
-        ):
+        for identity, position in zip(objects.identities, objects.positions.tolist(), strict=True):
             name = object_name(identity.id)
             aliases = tuple([object_name(each) for each in identity.aliases])
             places[name] = ObjectPlace(name, aliases, *position)

@@ -62,9 +62,7 @@ if TYPE_CHECKING:
 PERIOD_S, REPEAT_NS = 0.05, 500_000_000
 WAITING_MAX = 2_000
 MAP = QoSProfile(
-    depth=1,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 # How old the map may be that a late subscriber gets first, and how long a robot that has just begun
 # waits for the others before it says that there is nothing.

@@ -47,9 +47,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
         return None
     if values['models']:
         # What is in their files is not in the recording.
-        raise ValueError(
-            'record: a robot with models cannot be recorded; leave out one of them'
-        )
+        raise ValueError('record: a robot with models cannot be recorded; leave out one of them')
     try:
         import mcap  # noqa: F401
     except ImportError:
@@ -156,9 +154,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     except KeyError as error:
         raise OtherRelease(f'it had no parameter {error}') from None
 
-    def make(
-        clock: Clock, transport: Transport, storage: Storage, random: Random
-    ) -> RobotRuntime:
+    def make(clock: Clock, transport: Transport, storage: Storage, random: Random) -> RobotRuntime:
         return RobotRuntime(
             config,
             clock=clock,

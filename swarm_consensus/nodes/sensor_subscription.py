@@ -65,9 +65,7 @@ class SensorSubscription:
                 message_type,
                 topic,
                 receive,
-                QoSProfile(
-                    history=HistoryPolicy.KEEP_LAST, depth=depth, reliability=reliability
-                ),
+                QoSProfile(history=HistoryPolicy.KEEP_LAST, depth=depth, reliability=reliability),
                 callback_group=group,
                 event_callbacks=events,
                 qos_overriding_options=QoSOverridingOptions(kinds),

@@ -58,8 +58,5 @@ def item_from_message(message: SharedItemMessage) -> Item:
 def event_to_message(event: SharedEvent, sequence: int, stamp: Time) -> SharedEventMessage:
     """Return a change as a message."""
     return SharedEventMessage(
-        stamp=stamp,
-        sequence=sequence,
-        key=event.key,
-        items=list(map(item_to_message, event.items)),
+        stamp=stamp, sequence=sequence, key=event.key, items=list(map(item_to_message, event.items))
     )

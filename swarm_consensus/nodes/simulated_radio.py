@@ -13,9 +13,7 @@ from swarm_consensus.msg import RadioLinks
 
 # The newest is what holds.
 LINKS_QOS = QoSProfile(
-    depth=1,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 
 
@@ -35,9 +33,7 @@ class SimulatedRadio:
         # Robots in the simulation, and those of them that do not reach this one; None: not known.
         self._cut: frozenset[str] | None = None
         self._foreign = False
-        self._subscription = node.create_subscription(
-            RadioLinks, topic, self._on_links, LINKS_QOS
-        )
+        self._subscription = node.create_subscription(RadioLinks, topic, self._on_links, LINKS_QOS)
 
     @property
     def heard(self) -> bool:

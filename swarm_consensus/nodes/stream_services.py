@@ -30,11 +30,7 @@ from swarm_consensus.runtime.audit_events import (
     StepsNotification,
 )
 from swarm_consensus.runtime.driver import Driver
-from swarm_consensus.runtime.stream_events import (
-    StreamLetters,
-    StreamMessageReceived,
-    SwarmSeen,
-)
+from swarm_consensus.runtime.stream_events import StreamLetters, StreamMessageReceived, SwarmSeen
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:

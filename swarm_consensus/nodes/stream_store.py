@@ -23,11 +23,7 @@ from swarm_consensus.event_log.worker import MakeCopies, Refusal, StreamReport, 
 from swarm_consensus.msg import Decision, StreamState, TaskState
 from swarm_consensus.nodes.matched_subscription import type_name
 from swarm_consensus.nodes.stream_audit import evidence_append, steps_append
-from swarm_consensus.nodes.stream_convert import (
-    append_from_request,
-    channel_of,
-    fill_read_response,
-)
+from swarm_consensus.nodes.stream_convert import append_from_request, channel_of, fill_read_response
 from swarm_consensus.nodes.stream_objects import ObjectChanges
 from swarm_consensus.nodes.stream_player import Player
 from swarm_consensus.protocols.event_log.records import (
@@ -41,11 +37,7 @@ from swarm_consensus.protocols.event_log.records import (
 )
 from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification
 from swarm_consensus.runtime.config import RuntimeConfig
-from swarm_consensus.runtime.stream_events import (
-    StreamLetters,
-    StreamMessageReceived,
-    SwarmSeen,
-)
+from swarm_consensus.runtime.stream_events import StreamLetters, StreamMessageReceived, SwarmSeen
 from swarm_consensus.runtime.stream_feature import copy_sizes
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
@@ -87,8 +79,7 @@ class StreamStore:
         self._objects = ObjectChanges()
         self._players: list[Player] = []
         self._copies, self._acks = (
-            {name: int(each[key]) for name, each in settings.items()}
-            for key in ('copies', 'acks')
+            {name: int(each[key]) for name, each in settings.items()} for key in ('copies', 'acks')
         )
         self._captured = {name: str(each['topic']) for name, each in settings.items()}
         self._channel = cache(_channel)
@@ -109,9 +100,7 @@ class StreamStore:
         # An earlier boot would have had to write a record in each microsecond since 1970.
         floor = incarnation * 1_000
 
-        def make(
-            book: StreamBook, complain: Callable[[str, str], object], now_ns: int
-        ) -> Copies:
+        def make(book: StreamBook, complain: Callable[[str, str], object], now_ns: int) -> Copies:
             outgoing = Outgoing(*copy_sizes(config))
             return Copies(book, self._copies, floor, outgoing, time.time_ns, complain, now_ns)
 

@@ -147,8 +147,5 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
 def stop_to_message(stop: TaskStop) -> TaskOrder:
     """Return what a robot is to stop at."""
     return TaskOrder(
-        order=TaskOrder.STOP,
-        award=stop.award,
-        task=TaskMessage(task=stop.task),
-        reason=stop.reason,
+        order=TaskOrder.STOP, award=stop.award, task=TaskMessage(task=stop.task), reason=stop.reason
     )

@@ -166,10 +166,7 @@ class TaskServices(NodePart):
         return _fill(response, await self._do(operation, request.timeout, request.request_id))
 
     async def _do(
-        self,
-        operation: Operation | AddWithData | AddTaskAtObject,
-        timeout: float,
-        request_id: str,
+        self, operation: Operation | AddWithData | AddTaskAtObject, timeout: float, request_id: str
     ) -> TaskResponse:
         timeout_ns = duration_ns(timeout)
         at_object = isinstance(operation, AddTaskAtObject)
@@ -182,12 +179,7 @@ class TaskServices(NodePart):
     ) -> ListTasks.Response:
         answer = await self._ask(
             lambda key: TasksRequest(
-                key,
-                request.task,
-                request.ended,
-                request.prefix,
-                request.after,
-                request.count_max,
+                key, request.task, request.ended, request.prefix, request.after, request.count_max
             )
         )
         if answer is None:

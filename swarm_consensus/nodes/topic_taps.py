@@ -21,9 +21,7 @@ class TopicTaps:
         self._listeners: list[Callable[[Any], object]] = []
         self._listened: set[str] = set()
 
-    def add(
-        self, topic: str, take: Callable[[type, Any], object], *, listens: bool = True
-    ) -> None:
+    def add(self, topic: str, take: Callable[[type, Any], object], *, listens: bool = True) -> None:
         """
         Have a function called with the type and each message; in the thread that publishes.
 

@@ -22,10 +22,7 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 from std_msgs.msg import String
 
-from swarm_consensus.composition.gate_parameters import (
-    VELOCITY_GATE_PARAMETERS,
-    validate_gate,
-)
+from swarm_consensus.composition.gate_parameters import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.msg import GateState, StopState
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -230,9 +227,7 @@ def _now_ms() -> int:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run velocity_gate; returns the exit code."""
-    return program(
-        VelocityGateNode, 'velocity_gate', __doc__, VELOCITY_GATE_PARAMETERS, arguments
-    )
+    return program(VelocityGateNode, 'velocity_gate', __doc__, VELOCITY_GATE_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -28,12 +28,7 @@ from swarm_consensus.perception.object_map.alignment import (
     followed,
 )
 from swarm_consensus.perception.object_map.estimates import US, Estimates, Floats, Integers
-from swarm_consensus.perception.object_map.frames import (
-    FrameName,
-    frame_name,
-    placement,
-    way_of,
-)
+from swarm_consensus.perception.object_map.frames import FrameName, frame_name, placement, way_of
 from swarm_consensus.perception.object_map.identities import Remembered
 from swarm_consensus.perception.object_map.pages import Placement
 
@@ -216,10 +211,7 @@ class Frames:
         )
 
     def _place(
-        self,
-        ways: Mapping[str, Alignment],
-        placements: Mapping[str, Placement | None],
-        now_us: int,
+        self, ways: Mapping[str, Alignment], placements: Mapping[str, Placement | None], now_us: int
     ) -> None:
         """Find the common frame by what others say of it, or found it."""
         told = {name: placements.get(name) for name in ways}
@@ -332,17 +324,21 @@ def _together(first: _Group, second: _Group, way: Alignment) -> tuple[Landmarks,
     beliefs = _softened(one.beliefs[columns]) * _softened(other.beliefs[rows])
     alone = np.delete(np.arange(len(one)), columns), np.delete(np.arange(len(other)), rows)
     found = Landmarks(
-        np.concatenate((
-            (weights[0] / both)[:, None] * one.places[columns]
-            + (weights[1] / both)[:, None] * places[rows],
-            one.places[alone[0]],
-            places[alone[1]],
-        )),
-        np.concatenate((
-            beliefs / beliefs.sum(axis=1, keepdims=True),
-            one.beliefs[alone[0]],
-            other.beliefs[alone[1]],
-        )),
+        np.concatenate(
+            (
+                (weights[0] / both)[:, None] * one.places[columns]
+                + (weights[1] / both)[:, None] * places[rows],
+                one.places[alone[0]],
+                places[alone[1]],
+            )
+        ),
+        np.concatenate(
+            (
+                beliefs / beliefs.sum(axis=1, keepdims=True),
+                one.beliefs[alone[0]],
+                other.beliefs[alone[1]],
+            )
+        ),
         np.concatenate((both**-0.5, one.deviations[alone[0]], other.deviations[alone[1]])),
     )
     voters = np.concatenate(

@@ -246,4 +246,3 @@ def _view(view: FieldOfView | None, heading: float) -> View:
     # Not too exact: what many looks have in common is one view.
     middle = math.remainder(math.atan2(y, x) - heading, 2.0 * math.pi)
     return View(round(middle, 1), round(VIEW_SHARE * view.horizontal, 1))
-

@@ -221,8 +221,7 @@ class Sightings:
         both = both + ((REACH_M + REACH_M_S * passed) ** 2)[:, None, None] * np.eye(2)
         count = len(points)
         distance, density = fit(
-            (points - places[:, None]).reshape(-1, 2),
-            (spread + both[:, None]).reshape(-1, 2, 2),
+            (points - places[:, None]).reshape(-1, 2), (spread + both[:, None]).reshape(-1, 2, 2)
         )
         labels = np.array([each.labels for each in self._known])
         worth = density.reshape(-1, count) - math.log(FALSE_DENSITY)

@@ -239,11 +239,7 @@ def from_scan(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> 
 
 
 def from_ground(
-    view: CameraView,
-    boxes: Floats,
-    ground_z: float,
-    noise: Noise,
-    rounded: Collection[int] = (),
+    view: CameraView, boxes: Floats, ground_z: float, noise: Noise, rounded: Collection[int] = ()
 ) -> list[Answer]:
     """
     Locate things that stand on the plane z = `ground_z` of the view.

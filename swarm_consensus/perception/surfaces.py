@@ -228,9 +228,7 @@ def _within(x: Floats, y: Floats, box: Floats) -> NDArray[np.bool_]:
     return np.asarray((x > box[0]) & (x < box[2]) & (y > box[1]) & (y < box[3]))
 
 
-def _left(
-    x: Floats, y: Floats, distances: Floats, before: Sequence[Surface]
-) -> NDArray[np.bool_]:
+def _left(x: Floats, y: Floats, distances: Floats, before: Sequence[Surface]) -> NDArray[np.bool_]:
     """Return which measurements at some pixels are none of the things that stand before."""
     left = np.ones(distances.shape, np.bool_)
     for each in before:

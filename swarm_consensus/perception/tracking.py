@@ -325,9 +325,7 @@ class Tracking:
             {above[-1]},
         )
 
-    def _base(
-        self, frame: str, sensor: str, stamp_ns: int, pose: Transform
-    ) -> Floats | None:
+    def _base(self, frame: str, sensor: str, stamp_ns: int, pose: Transform) -> Floats | None:
         """
         Return where the robot is: the place of its base, or else of the sensor.
 
@@ -340,9 +338,7 @@ class Tracking:
                 return self.transforms.lookup(frame, above, stamp_ns).translation
         return pose.translation
 
-    def _view(
-        self, frame: str, sensor: str, stamp_ns: int, pose: Transform
-    ) -> FieldOfView | None:
+    def _view(self, frame: str, sensor: str, stamp_ns: int, pose: Transform) -> FieldOfView | None:
         """Return what was in view, where it is known which camera looked."""
         if sensor not in self._cameras:
             # Some drivers give places in the frame of the robot.

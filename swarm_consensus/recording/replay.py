@@ -360,7 +360,10 @@ def _compare(world: _World, recorded: Any) -> None:
 
 
 def _frames(found: Sequence[Sent]) -> str:
-    return ', '.join(
-        f'#{number} of class {kind} to {to or "all"} ({digest.hex()})'
-        for kind, to, number, digest in found
-    ) or 'none'
+    return (
+        ', '.join(
+            f'#{number} of class {kind} to {to or "all"} ({digest.hex()})'
+            for kind, to, number, digest in found
+        )
+        or 'none'
+    )

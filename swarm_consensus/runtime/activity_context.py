@@ -45,9 +45,7 @@ class ActivityContext:
     :ivar stopped: names the stops of all robots that hold here now; '': none does.
     """
 
-    def __init__(
-        self, job: ActivityJob, put: Callable[[Input], object], robot: str = ''
-    ) -> None:
+    def __init__(self, job: ActivityJob, put: Callable[[Input], object], robot: str = '') -> None:
         self.mission = job.attempt.mission
         self.robot = robot
         self.attempt = job.attempt.attempt

@@ -15,12 +15,7 @@ from swarm_consensus.decision.types import Level
 from swarm_consensus.protocols.agreement.agreement import Agreement
 from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.effects import KEPT_TYPES, Effects, Kept, Send
-from swarm_consensus.protocols.agreement.messages import (
-    MESSAGE_TYPES,
-    Message,
-    Piece,
-    Statement,
-)
+from swarm_consensus.protocols.agreement.messages import MESSAGE_TYPES, Message, Piece, Statement
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.runtime.accusations import Accusation, Accusations
 from swarm_consensus.runtime.agreed_outcomes import BALLOT_OVERHEAD_BYTES, OUTCOME_OVERHEAD_BYTES

@@ -175,9 +175,7 @@ class AgreedRequests:
         """Answer those who wait for a proposal, each with its own latency."""
         for request, asked_ns in proposal.waiting:
             self._waiting -= 1
-            told = replace(
-                decision, subject=request.subject, latency_s=(now_ns - asked_ns) * 1e-9
-            )
+            told = replace(decision, subject=request.subject, latency_s=(now_ns - asked_ns) * 1e-9)
             outputs.append(ProposeResponse(request.key, told))
         proposal.waiting.clear()
 
@@ -287,7 +285,7 @@ def _too_late(proposal: Proposal, lacking: str) -> Decision:
     status = Status.NO_QUORUM if lacking else Status.UNKNOWN
     if proposal.epoch:
         # Its ballot has left, so it counts once so many robots are heard again.
-        reason = f"{lacking or 'the deadline passed before the outcome was known'}; {MAY_YET}"
+        reason = f'{lacking or "the deadline passed before the outcome was known"}; {MAY_YET}'
         return no_answer('', Level.AGREED, status, reason)
     if lacking:
         return no_answer('', Level.AGREED, status, lacking)

@@ -70,9 +70,7 @@ class Averages(FusedSubjects[_Average]):
                 max(1, self._config.tick_ns // 1000),
                 self.round_ticks,
             )
-            protocol = Averaging(
-                config, self._neighbours, self._random, self._sessions, self._now
-            )
+            protocol = Averaging(config, self._neighbours, self._random, self._sessions, self._now)
             found = self._works[subject] = _Average(policy, protocol)
         return found
 
@@ -122,9 +120,9 @@ class Averages(FusedSubjects[_Average]):
         count = float(sums[-1])
         each.counts.append(count)
         robots = round(count)
-        steady = len(each.counts) > STEADY_ROUNDS and max(each.counts) - min(
-            each.counts
-        ) < max(STEADY_ROBOTS, STEADY_SHARE * count)
+        steady = len(each.counts) > STEADY_ROUNDS and max(each.counts) - min(each.counts) < max(
+            STEADY_ROBOTS, STEADY_SHARE * count
+        )
         each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
         if each.empty_rounds > EMPTY_ROUNDS:
             del self._works[subject]

@@ -307,12 +307,7 @@ class DecisionCoordinator:
             self._audit(decision, votes, exact=True)
 
     def _decide_committed(
-        self,
-        subject: str,
-        verdict: Verdict,
-        now_ns: int,
-        leads: bool,
-        proposals: list[Command],
+        self, subject: str, verdict: Verdict, now_ns: int, leads: bool, proposals: list[Command]
     ) -> None:
         current = self._state.ledger.current(subject)
         policy = self._subjects.policy(subject)

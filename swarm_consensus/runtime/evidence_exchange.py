@@ -21,12 +21,7 @@ from swarm_consensus.protocols.fusion.messages import (
     Message,
     Shares,
 )
-from swarm_consensus.protocols.fusion.relay import (
-    FOR_EVER,
-    KNOWN,
-    REFUSED,
-    Relay,
-)
+from swarm_consensus.protocols.fusion.relay import FOR_EVER, KNOWN, REFUSED, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.averages import Averages
@@ -135,11 +130,7 @@ class EvidenceExchange(Feature):
             policy.labels and policy.level is not Level.AGREED for policy in config.policies
         )
         self._relay = Relay(
-            relay_config(config, incarnation),
-            random,
-            self._admit,
-            self._vouch,
-            self._wants,
+            relay_config(config, incarnation), random, self._admit, self._vouch, self._wants
         )
         common = (config, incarnation, deciding, self._relay.neighbours, random)
         self._averages = Averages(*common)
@@ -212,9 +203,7 @@ class EvidenceExchange(Feature):
         for fusion in self._fusions:
             fusion.pass_time(ticks)
 
-    def present(
-        self, alive: Sequence[str], left: frozenset[str] = frozenset()
-    ) -> tuple[str, ...]:
+    def present(self, alive: Sequence[str], left: frozenset[str] = frozenset()) -> tuple[str, ...]:
         """
         Return the robots whose evidence counts and is worth waiting for, sorted.
 

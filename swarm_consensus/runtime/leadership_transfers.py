@@ -104,9 +104,7 @@ class LeadershipTransfers(Feature):
                 # The new leader is heard before the answer of the old one.
                 del self._wishes[request_id]
                 outputs.append(TransferResponse(wish.request.key, Status.DECIDED, '', leader))
-            elif leader and (
-                leader != wish.sent_to or now_ns - wish.sent_ns >= self._retry_ns
-            ):
+            elif leader and (leader != wish.sent_to or now_ns - wish.sent_ns >= self._retry_ns):
                 wish.sent_to, wish.sent_ns = leader, now_ns
                 self._forward(leader, HandoverRequest(self._robot, request_id, wish.request.target))
 

@@ -26,11 +26,7 @@ _OF_MEMBERS: frozenset[type[Any]] = frozenset(
 
 
 def members_command(
-    config: RuntimeConfig,
-    member: str,
-    *,
-    add: Collection[str] = (),
-    remove: Collection[str] = (),
+    config: RuntimeConfig, member: str, *, add: Collection[str] = (), remove: Collection[str] = ()
 ) -> str:
     """Return what to type so that robots are let into the log, or let go; `member` answers it."""
     command = f'swarm members --robot {member}'

@@ -215,9 +215,7 @@ class MembershipService:
         )
 
     def _tell(self, event: MemberEvent, outputs: list[Output]) -> None:
-        outputs.append(
-            MemberChanged(event.news, event.robot, event.incarnation, event.accuser)
-        )
+        outputs.append(MemberChanged(event.news, event.robot, event.incarnation, event.accuser))
         if event.news is News.FORGOTTEN:
             self._members.forget(event.robot)
             self._forget(event.robot)

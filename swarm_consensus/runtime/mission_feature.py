@@ -319,11 +319,7 @@ class MissionFeature(Feature):
             self._append(row, local, pending, now_ns)
 
     def _append(
-        self,
-        row: MissionRow,
-        local: _Local,
-        pending: Sequence[MissionCommandEvent],
-        now_ns: int,
+        self, row: MissionRow, local: _Local, pending: Sequence[MissionCommandEvent], now_ns: int
     ) -> None:
         events: list[MissionCommandEvent] = []
         begun: list[int] = []
@@ -350,9 +346,7 @@ class MissionFeature(Feature):
             tuple(events),
             tuple(begun),
         )
-        keys = [
-            ActivityKey(row.mission, row.run, number, 1, self._lease.lease) for number in begun
-        ]
+        keys = [ActivityKey(row.mission, row.run, number, 1, self._lease.lease) for number in begun]
         try:
             self._propose(row.mission, local, append, now_ns, keys)
             self._activities.reserve(keys)

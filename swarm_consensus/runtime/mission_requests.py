@@ -51,9 +51,7 @@ REASONS = {
 }
 
 
-def _command(
-    request_id: str, operation: Operation, acked: int, base_index: int
-) -> MissionCommand:
+def _command(request_id: str, operation: Operation, acked: int, base_index: int) -> MissionCommand:
     return MissionCommand(request_id, acked, base_index, operation)
 
 
@@ -98,9 +96,7 @@ class MissionRequests:
         self._paused = paused
         self._watches: dict[int, str] = {}
 
-    def ask(
-        self, request: Request, lease: int, now_ns: int, outputs: list[Output]
-    ) -> None:
+    def ask(self, request: Request, lease: int, now_ns: int, outputs: list[Output]) -> None:
         """
         Take a request in, or answer it at once.
 

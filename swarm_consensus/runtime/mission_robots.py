@@ -60,9 +60,7 @@ class MissionRobots:
     @property
     def needs_lease(self) -> bool:
         """Whether this robot is held, or may be found."""
-        return bool(
-            self._held or self._again or (self._searches.on_duty and self._searches.tasks)
-        )
+        return bool(self._held or self._again or (self._searches.on_duty and self._searches.tasks))
 
     @property
     def waits(self) -> bool:

@@ -105,9 +105,7 @@ class Past:
                     return Promise(message.term, sender)
                 if isinstance(message, AppendReply):
                     return Promise(message.term, '', message.index, message.hint_term)
-                return Promise(
-                    message.term, self._robot, message.last_index, message.last_term
-                )
+                return Promise(message.term, self._robot, message.last_index, message.last_term)
         return Promise()
 
     def _compare_boot(self, sender: str, newest: int) -> None:

@@ -281,9 +281,7 @@ class PeerTracker:
         heard = self._heard.get(robot)
         return (-1, 0) if heard is None else (now_ns - heard.at_ns, heard.incarnation)
 
-    def presence_due(
-        self, now_ns: int, standing: int, pressure: float = 0.0
-    ) -> Presence | None:
+    def presence_due(self, now_ns: int, standing: int, pressure: float = 0.0) -> Presence | None:
         """
         Return the sign of life to send now, if it is time.
 

@@ -344,9 +344,7 @@ class RaftDriver:
         outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
         return None
 
-    def _proposal_ended(
-        self, result: ProposalResult, now_ns: int, outputs: list[Output]
-    ) -> None:
+    def _proposal_ended(self, result: ProposalResult, now_ns: int, outputs: list[Output]) -> None:
         self._request_ids.ended(result.request_id)
         self._lease_clock.ended(result.request_id)
         if result.outcome is _COMMITTED:

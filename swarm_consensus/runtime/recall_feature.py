@@ -72,7 +72,7 @@ class RecallFeature(Feature):
         self._syncing: dict[int, int] = {}
         self.team = TeamRecall(
             # The nonce is another one in each boot, and so are the numbers of the questions.
-            *(config.robot, core.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns)),
+            *(config.robot, core.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns))
         )
 
     def handle(
@@ -118,11 +118,7 @@ class RecallFeature(Feature):
         return self._members.named_alive(now_ns) if asked else ()
 
     def receive(
-        self,
-        receipt: Receipt[object],
-        message: Message,
-        now_ns: int,
-        outputs: list[Output],
+        self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
         """Take a message of another robot in."""
         self.dormant = False
@@ -160,9 +156,7 @@ class RecallFeature(Feature):
             if isinstance(effect, Send):
                 self._sender.offer(effect.message, effect.to)
             elif isinstance(effect, Search):
-                outputs.append(
-                    MemorySearch(self._asker(effect.asker), effect.number, effect.query)
-                )
+                outputs.append(MemorySearch(self._asker(effect.asker), effect.number, effect.query))
             elif isinstance(effect, Fetch):
                 asker = self._asker(effect.asker)
                 outputs.append(MemoryFetch(asker, effect.number, effect.numbers, effect.pictures))

@@ -108,9 +108,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._said, self._said_at = mask, self._now
         self._sequence += 1
         body = HEARINGS.encode(Hearing(self._neighbours.roster, mask))
-        return Item(
-            self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body
-        )
+        return Item(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
 
     def present(self, robots: Collection[str]) -> None:
         """Say which robots are there."""

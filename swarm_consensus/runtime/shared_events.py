@@ -61,11 +61,7 @@ class SharedWatchCancelled(FeatureInput):
 
 
 SharedInput = (
-    SharedRequest
-    | SharedReadRequest
-    | SharedWatchRequest
-    | SharedWatchAck
-    | SharedWatchCancelled
+    SharedRequest | SharedReadRequest | SharedWatchRequest | SharedWatchAck | SharedWatchCancelled
 )
 
 

@@ -19,11 +19,7 @@ from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.stream_events import (
-    StreamLetters,
-    StreamMessageReceived,
-    SwarmSeen,
-)
+from swarm_consensus.runtime.stream_events import StreamLetters, StreamMessageReceived, SwarmSeen
 from swarm_consensus.transport.budget import Budget
 from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Receipt
@@ -92,11 +88,7 @@ class StreamFeature(Feature):
                 self._waiting[object()] = letter
 
     def receive(
-        self,
-        receipt: Receipt[object],
-        message: StreamMessage,
-        now_ns: int,
-        outputs: list[Output],
+        self, receipt: Receipt[object], message: StreamMessage, now_ns: int, outputs: list[Output]
     ) -> None:
         """Hand a message of another robot on."""
         outputs.append(StreamMessageReceived(receipt.sender, message))

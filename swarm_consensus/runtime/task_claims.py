@@ -49,9 +49,7 @@ class TaskClaims:
         self._candidate: tuple[str, tuple[str, ...]] = ('', ())
         self._candidate_since_ns = 0
 
-    def step(
-        self, worker: Worker | None, duty_until_ns: int, clock_s: float, now_ns: int
-    ) -> None:
+    def step(self, worker: Worker | None, duty_until_ns: int, clock_s: float, now_ns: int) -> None:
         """
         Have the next task of this robot's path awarded to it, once it looks settled.
 

@@ -118,9 +118,7 @@ class TaskObjectFeature(Feature):
             if place is not None:
                 known_ns[record.name] = now_ns
                 if place.id != name or _apart_m(record, place) > MOVED_M:
-                    moves.append(
-                        TaskMove(record.name, place.id, place.x_m, place.y_m, place.z_m)
-                    )
+                    moves.append(TaskMove(record.name, place.id, place.x_m, place.y_m, place.z_m))
             elif record.name in self._known_ns:
                 known_ns[record.name] = self._known_ns[record.name]
                 if leads and now_ns - known_ns[record.name] >= GONE_NS:

@@ -68,9 +68,7 @@ class TaskReports:
                 outputs.append(Notice(_bent(self._scoring, bends[kind]), warning=self._users))
             self._told_kinds |= bends.keys()
 
-    def look_at_needs(
-        self, tasks: Iterable[Task], worker: Worker, outputs: list[Output]
-    ) -> None:
+    def look_at_needs(self, tasks: Iterable[Task], worker: Worker, outputs: list[Output]) -> None:
         """Tell what this robot cannot do: once for each thing that a task needs."""
         for task in tasks:
             missing = [f"'{name}'" for name in task.capabilities if name not in worker.capabilities]

@@ -73,9 +73,7 @@ class TaskSettings:
     def __post_init__(self) -> None:
         if min(self.renew_ns, self.stop_ns, self.silence_ns, self.compare_ns) <= 0:
             raise ValueError('renew, stop, silence and compare must be above 0 s')
-        least = min(
-            self.settle_ns, self.rebid_ns, self.patience_ns, self.relay_ns, self.leave_ns
-        )
+        least = min(self.settle_ns, self.rebid_ns, self.patience_ns, self.relay_ns, self.leave_ns)
         if least < 0:
             raise ValueError('settle, rebid, patience, relay and leave must not be negative')
         if not 0 <= self.drift_percent < 50:

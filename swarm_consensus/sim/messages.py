@@ -194,9 +194,7 @@ def camera_info(robot: str, at: Time, size: tuple[int, int], focal_px: float) ->
     return message
 
 
-def radio_links(
-    at: Time, robots: Sequence[str], links: Collection[tuple[str, str]]
-) -> RadioLinks:
+def radio_links(at: Time, robots: Sequence[str], links: Collection[tuple[str, str]]) -> RadioLinks:
     """
     Return who hears whom.
 

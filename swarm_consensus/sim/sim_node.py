@@ -72,9 +72,7 @@ class SimNode(WorldNode):
 
     def configure(self) -> None:
         """Read the parameters, make the world and the entities."""
-        values = self._settings.declare(
-            p for p in SIMULATION_PARAMETERS if p.name != 'autostart'
-        )
+        values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name != 'autostart')
         self._settings.warn_of_unknown()
         problem = missing(render=float(cast(float, values['camera_rate'])) > 0.0)
         if problem:
@@ -92,11 +90,7 @@ class SimNode(WorldNode):
         }
         self._create_entities(namespaces)
         self._world = WorldThread(
-            self._physics,
-            self._pace,
-            cast(float, values['clock_rate']),
-            self._passed,
-            self._failed,
+            self._physics, self._pace, cast(float, values['clock_rate']), self._passed, self._failed
         )
 
     def _create_entities(self, namespaces: Mapping[str, str]) -> None:

@@ -363,9 +363,7 @@ class Clients:
             self._count('written' if done else 'compared')
             found = register_of(decision)
             if attempt.request_id:
-                self._checker.exactly_once.answered(
-                    attempt.request_id, done, decision.index, found
-                )
+                self._checker.exactly_once.answered(attempt.request_id, done, decision.index, found)
             self._seen[event.subject] = found
             self.history.end(event, done, found)
             self._think(attempt.client)
@@ -455,9 +453,7 @@ class Clients:
         self._world.at(self._world.now_ns + pause_ns, lambda: self._again(attempt))
 
     def _again(self, attempt: _Try) -> None:
-        if self._is_agreed(attempt.subject) and (
-            self._world.boots(attempt.robot) != attempt.boots
-        ):
+        if self._is_agreed(attempt.subject) and (self._world.boots(attempt.robot) != attempt.boots):
             self._unclear(attempt)
         elif self._world.up(attempt.robot):
             self._ask_write(attempt)

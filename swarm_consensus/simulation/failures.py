@@ -21,11 +21,7 @@ RunSeed = Callable[[int, int], tuple[Any, Exception | None, Lines]]
 
 
 def failure_text(
-    seed: int,
-    error: Exception,
-    run_seed: RunSeed,
-    command: str,
-    lines_max: int = LINES_MAX,
+    seed: int, error: Exception, run_seed: RunSeed, command: str, lines_max: int = LINES_MAX
 ) -> str:
     """
     Return all that is worth reading about a failure.

@@ -6,14 +6,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.linearizability import NEVER, Operation, check
-from swarm_consensus.simulation.register import (
-    UNDECIDED,
-    Call,
-    Kind,
-    Register,
-    RegisterModel,
-    blur,
-)
+from swarm_consensus.simulation.register import UNDECIDED, Call, Kind, Register, RegisterModel, blur
 
 
 @dataclass(slots=True)

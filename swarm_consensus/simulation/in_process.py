@@ -57,10 +57,7 @@ class Radio(Network):
     """
 
     def __init__(
-        self,
-        random: Random,
-        loss: float = 0.0,
-        reach: Callable[[str, str], bool] | None = None,
+        self, random: Random, loss: float = 0.0, reach: Callable[[str, str], bool] | None = None
     ) -> None:
         if not 0.0 <= loss <= 1.0:
             raise ValueError(f'loss is {loss}, must be from 0 to 1')

@@ -68,9 +68,7 @@ class InvariantChecker(Observer):
         nothing = getattr(Invariant, hook)
         return tuple(rule for rule in self._rules if getattr(type(rule), hook) is not nothing)
 
-    def booted(
-        self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
-    ) -> None:
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Begin with what the disk gave back."""
         facts = self.facts.robots.setdefault(robot, RobotFacts(robot))
         facts.boot(Probe(runtime), restored)

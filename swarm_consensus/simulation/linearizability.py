@@ -109,10 +109,7 @@ class _Search(Generic[StateT, InputT]):
     """
 
     def __init__(
-        self,
-        model: Model[StateT, InputT],
-        operations: Sequence[Operation[InputT]],
-        steps_max: int,
+        self, model: Model[StateT, InputT], operations: Sequence[Operation[InputT]], steps_max: int
     ) -> None:
         self._model = model
         self._operations = operations

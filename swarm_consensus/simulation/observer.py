@@ -13,9 +13,7 @@ from swarm_consensus.transport.frame import Frame
 class Observer:
     """Hears everything in the order in which it happens; this one does nothing with it."""
 
-    def booted(
-        self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
-    ) -> None:
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Hear that a robot has started, with what its disk gave back."""
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
@@ -47,9 +45,7 @@ class Observers(Observer):
     def __init__(self, *observers: Observer) -> None:
         self._observers = observers
 
-    def booted(
-        self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
-    ) -> None:
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Tell all."""
         for observer in self._observers:
             observer.booted(now_ns, robot, runtime, restored)

@@ -21,15 +21,7 @@ from swarm_consensus.runtime.shared_feature import SharedFeature
 class Probe:
     """A view of one boot of one robot."""
 
-    __slots__ = (
-        '_agreed',
-        '_agreement',
-        '_members',
-        '_raft',
-        '_shared',
-        '_state',
-        '_work',
-    )
+    __slots__ = ('_agreed', '_agreement', '_members', '_raft', '_shared', '_state', '_work')
 
     def __init__(self, runtime: RobotRuntime) -> None:
         self._raft = runtime._raft

@@ -141,9 +141,7 @@ class StopStorm(Observer):
         self._counts = {'stops': 0, 'releases': 0}
         self.world.at(0, self._frame)
 
-    def booted(
-        self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
-    ) -> None:
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Note that a robot knows what its disk has, and that nobody has released it alone."""
         self._probes[robot] = Probe(runtime)
         self._servers[robot].boot()

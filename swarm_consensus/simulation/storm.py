@@ -106,9 +106,7 @@ class Storm:
         )
         for robot, permille in zip(self.world.robots, self._plan.clocks, strict=True):
             self.world.skew(robot, permille)
-        self._clients = Clients(
-            self._plan, self.world, self._checker, Random(f'{seed}/clients')
-        )
+        self._clients = Clients(self._plan, self.world, self._checker, Random(f'{seed}/clients'))
         self._losses.clients = self._clients
         self._sharers = Sharers(
             self._plan.sharers, self.world, self._plan.think_ns, Random(f'{seed}/sharers')
@@ -193,9 +191,7 @@ class Storm:
         bring a disk back; what was committed and told is held all the same.
         """
         probes = [
-            robot.probe
-            for robot in self._checker.facts.robots.values()
-            if robot.probe is not None
+            robot.probe for robot in self._checker.facts.robots.values() if robot.probe is not None
         ]
         lost = {probe.name for probe in probes if probe.lost}
         membership = max(probes, key=lambda probe: probe.end).membership

@@ -25,9 +25,7 @@ class Trace(TraceLines, Observer):
         super().__init__(lines_max)
         self._reader = FrameReader()
 
-    def booted(
-        self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored
-    ) -> None:
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Take a boot in."""
         self._take(now_ns, robot, 'boots with ', restored)
 

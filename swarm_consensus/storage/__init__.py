@@ -23,13 +23,7 @@ from swarm_consensus.storage.memory import (
     SimulatedCrash,
 )
 from swarm_consensus.storage.port import Recovered, Storage
-from swarm_consensus.storage.recovery import (
-    OnDamage,
-    Opened,
-    Place,
-    SqlitePlace,
-    open_recovering,
-)
+from swarm_consensus.storage.recovery import OnDamage, Opened, Place, SqlitePlace, open_recovering
 from swarm_consensus.storage.sqlite import SqliteStorage
 
 __all__ = [

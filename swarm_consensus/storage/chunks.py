@@ -126,12 +126,8 @@ class FolderChunks:
     def collect(self, used: Collection[bytes]) -> int:
         now = time.monotonic()
         with self._lock:
-            self._came = {
-                chunk: came for chunk, came in self._came.items() if now - came < YOUNG_S
-            }
-            gone = [
-                chunk for chunk in self._sizes if chunk not in used and chunk not in self._came
-            ]
+            self._came = {chunk: came for chunk, came in self._came.items() if now - came < YOUNG_S}
+            gone = [chunk for chunk in self._sizes if chunk not in used and chunk not in self._came]
         for chunk in gone:
             self._remove(chunk)
         return len(gone)

@@ -146,10 +146,7 @@ class _Image:
 
     def copy(self) -> _Image:
         return replace(
-            self,
-            entries=list(self.entries),
-            records=dict(self.records),
-            rotten=set(self.rotten),
+            self, entries=list(self.entries), records=dict(self.records), rotten=set(self.rotten)
         )
 
 

@@ -36,9 +36,7 @@ class Recovered:
     @property
     def restored(self) -> Restored:
         """Return it in the form in which Raft takes it."""
-        return Restored(
-            self.hard_state, self.entries, self.snapshot, committed=self.committed
-        )
+        return Restored(self.hard_state, self.entries, self.snapshot, committed=self.committed)
 
 
 class Storage(Protocol):

@@ -19,11 +19,7 @@ from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.errors import StorageDamaged
 from swarm_consensus.storage.port import Recovered, Storage
-from swarm_consensus.storage.set_aside import (
-    describe_damaged,
-    replace_damaged,
-    salvage_incarnation,
-)
+from swarm_consensus.storage.set_aside import describe_damaged, replace_damaged, salvage_incarnation
 from swarm_consensus.storage.sqlite import SqliteStorage
 
 _LOST = (
@@ -91,11 +87,7 @@ class SqlitePlace:
     def replace(self, incarnation: int, lost: str) -> str:
         """Put what is there into `damaged-<incarnation>`; see the port."""
         aside = replace_damaged(
-            self.folder,
-            swarm=self.swarm,
-            robot=self.robot,
-            incarnation=incarnation,
-            lost=lost,
+            self.folder, swarm=self.swarm, robot=self.robot, incarnation=incarnation, lost=lost
         )
         return f'{aside} ({describe_damaged(self.folder)})'
 

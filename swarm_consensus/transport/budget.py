@@ -213,9 +213,7 @@ class Budget:
         others = sum(saved.values()) - saved.get(head, 0)
         growing = sum(self._shares[each] for each in saved if each is not head)
         needed = self._kept[head] + costs[head] + others
-        wait_ns = min(
-            bucket.wait_ns(bucket.burst, now_ns), bucket.wait_ns(needed, now_ns, growing)
-        )
+        wait_ns = min(bucket.wait_ns(bucket.burst, now_ns), bucket.wait_ns(needed, now_ns, growing))
         for saver in saved:
             cost = costs[saver]
             turn_ns = self._served_ns[saver] - (-cost * _SECOND // self._shares[saver])
@@ -251,9 +249,7 @@ class Budget:
         # A frame that is larger than what is not kept for others goes when the bucket is full.
         return min(cost + self._kept[traffic_class], self._bucket.burst)
 
-    def _saved(
-        self, costs: Mapping[TrafficClass, int], now_ns: int
-    ) -> dict[TrafficClass, int]:
+    def _saved(self, costs: Mapping[TrafficClass, int], now_ns: int) -> dict[TrafficClass, int]:
         """Return what each class that waits has saved for its next frame, the most urgent first."""
         return {
             each: min(costs[each], (now_ns - self._served_ns[each]) * share // _SECOND)

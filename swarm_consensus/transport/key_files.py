@@ -27,9 +27,7 @@ VERSION = '1'
 
 _FILE_BYTES_MAX = 1_000_000
 _HEX = re.compile(r'[0-9a-fA-F]+')
-_STRAIGHT = str.maketrans(
-    '\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u201b', '"' * 4 + "'" * 4
-)
+_STRAIGHT = str.maketrans('\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u201b', '"' * 4 + "'" * 4)
 _KEY_MODE = 0o600
 _PUBLIC_MODE = 0o644
 _DEAL = '`swarm keys`'
@@ -104,9 +102,7 @@ def load_keys(folder: Path, swarm: str, robot: str, robots: Iterable[str]) -> Ke
         )
     share = curve.scalar_from(share_bytes)
     if share is None:
-        raise KeysError(
-            path, 'coin_share is too large; ' + _again(path), fields.line('coin_share')
-        )
+        raise KeysError(path, 'coin_share is too large; ' + _again(path), fields.line('coin_share'))
     try:
         return Keys(robot, public, signing_key, share)
     except ValueError as error:
@@ -357,9 +353,7 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
             mode = _PUBLIC_MODE if name == PUBLIC_FILE else _KEY_MODE
             _write(folder / name, text, mode)
     except OSError as error:
-        raise KeysError(
-            error.filename or folder, f'cannot be written: {error.strerror}'
-        ) from error
+        raise KeysError(error.filename or folder, f'cannot be written: {error.strerror}') from error
     return [folder / PUBLIC_FILE, *(folder / key_file(robot) for robot in sorted(dealt))]
 
 

@@ -214,9 +214,7 @@ class SchemaBuilder:
             return (number, *fields_of(value))
 
         return _Column(
-            subscript(Union, tuple(restore)),
-            flattened,
-            lambda given: restore[type(given)](given),
+            subscript(Union, tuple(restore)), flattened, lambda given: restore[type(given)](given)
         )
 
     def _tuple(self, arms: tuple[Any, ...], path: str, bounds: Bounds) -> _Column:
@@ -279,9 +277,7 @@ def _flatten_fields(names: list[str], changes: list[Change]) -> Callable[[Any], 
     return _written_out('({})', names, changes, {})
 
 
-def _restore_fields(
-    cls: type, names: list[str], changes: list[Change]
-) -> Callable[[Any], Any]:
+def _restore_fields(cls: type, names: list[str], changes: list[Change]) -> Callable[[Any], Any]:
     """Return the function from the struct to an instance."""
     return _written_out('cls({})', names, changes, {'cls': cls})
 

@@ -170,12 +170,7 @@ class _Drawing:
         return Marker(layer, key, Shape.TEXT, at, (0.0, 0.0, height), color, text=text)
 
     def _lines(
-        self,
-        layer: str,
-        key: tuple[str, ...],
-        points: Sequence[Place],
-        color: Color,
-        shape: Shape,
+        self, layer: str, key: tuple[str, ...], points: Sequence[Place], color: Color, shape: Shape
     ) -> Marker:
         size = (self._line, 0.0, 0.0)
         return Marker(layer, key, shape, (0.0, 0.0, 0.0), size, color, tuple(points))
@@ -303,11 +298,7 @@ class _Drawing:
                     continue
                 number = len(lines)
                 high = max(2.0 * self._size * belief.confidence, self._line)
-                place = (
-                    at[0] + self._size * 0.8 + number * wide * 1.4,
-                    at[1],
-                    at[2] + high / 2.0,
-                )
+                place = (at[0] + self._size * 0.8 + number * wide * 1.4, at[1], at[2] + high / 2.0)
                 color = label_color(subject, belief.choice)
                 yield Marker(
                     'beliefs',

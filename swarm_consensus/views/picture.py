@@ -250,8 +250,12 @@ class Picture:
             bytes_per_second=status.bytes_per_second,
             classes=robot.rates.uses(status.traffic),
             refused_frames=(
-                frames.malformed + frames.oversize + frames.replayed + frames.impostor
-                + frames.forged + frames.stranger
+                frames.malformed
+                + frames.oversize
+                + frames.replayed
+                + frames.impostor
+                + frames.forged
+                + frames.stranger
             ),  # fmt: skip
             lost=status.lost,
             health=status.health,

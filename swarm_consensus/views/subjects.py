@@ -101,9 +101,7 @@ class Subjects:
             for subject in sorted(self._told)
         )
 
-    def _look(
-        self, subject: str, told: _Told, heard: Collection[str], now_ns: int
-    ) -> Subject:
+    def _look(self, subject: str, told: _Told, heard: Collection[str], now_ns: int) -> Subject:
         # Of robots that do not agree on the labels those that are more are shown.
         robots = Counter(belief.labels_hash for belief in told.beliefs.values())
         newest = max(
@@ -141,9 +139,7 @@ class Subjects:
                     )
                 )
         common = _common([row.choice for row in rows if row.fresh])
-        rows = [
-            replace(row, apart=row.fresh and common not in ('', row.choice)) for row in rows
-        ]
+        rows = [replace(row, apart=row.fresh and common not in ('', row.choice)) for row in rows]
         together: tuple[float, ...] = ()
         if counted:
             pooled = fuse('log_linear', np.array(counted), np.ones(len(counted)))

@@ -30,13 +30,7 @@ WORK_SHOWN = 10
 LINKS_SHOWN = 6
 DETECTORS_SHOWN = 10
 NO_ROBOT = 'no robot is heard on a swarm_status topic'
-_STYLES = {
-    'alive': 'green',
-    'suspect': 'yellow',
-    'dead': 'red',
-    'left': 'dim',
-    'unknown': 'dim',
-}
+_STYLES = {'alive': 'green', 'suspect': 'yellow', 'dead': 'red', 'left': 'dim', 'unknown': 'dim'}
 # The worst first.
 _DETECTOR_STYLES = {
     DetectorState.FAILED: 'red',

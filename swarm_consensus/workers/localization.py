@@ -67,9 +67,7 @@ class Localization:
             kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
         ) -> None:
             self._subscriptions.append(
-                node.create_subscription(
-                    kind, topic, callback, qos, callback_group=group, raw=True
-                )
+                node.create_subscription(kind, topic, callback, qos, callback_group=group, raw=True)
             )
 
         feed_transforms(

@@ -67,9 +67,7 @@ TAKEN_OVER = 'somebody else has sent the robot somewhere'
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # As consensus_node tells it: who comes late is told, too.
 STOP = QoSProfile(
-    depth=1,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 
 _KINDS = {
@@ -215,9 +213,7 @@ class NavWorker(ManagedNode):
     # -- whether the robot takes tasks ------------------------------------------------------------
 
     def _on_battery(self, message: BatteryState) -> None:
-        self._duty.battery(
-            self._now_ns(), message.percentage, message.charge, message.capacity
-        )
+        self._duty.battery(self._now_ns(), message.percentage, message.charge, message.capacity)
 
     def _on_stop(self, message: StopState) -> None:
         self._held = f'it must not move: {message.reason}' if message.held else ''

@@ -175,9 +175,7 @@ def test_the_file_for_all_robots_starts_the_one_that_is_named(
     repository: Path, swarm_file: Path, argument: str
 ) -> None:
     recorder = Recorder(
-        repository / 'launch' / 'swarm.launch.py',
-        swarm_file=str(swarm_file),
-        **{argument: 'beta'},
+        repository / 'launch' / 'swarm.launch.py', swarm_file=str(swarm_file), **{argument: 'beta'}
     )
     assert recorder.until(lambda: bool(recorder.started)) == 0
     assert [name for name, _ in recorder.started] == ['/beta/consensus_node']

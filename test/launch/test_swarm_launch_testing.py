@@ -17,10 +17,7 @@ for name in ('launch.actions', 'launch_ros', 'launch_testing', 'launch_testing_r
     pytest.importorskip(name, reason=f'{name} {REASON}')
 
 from launch import LaunchDescription  # noqa: E402
-from launch.actions import (  # noqa: E402
-    IncludeLaunchDescription,
-    SetEnvironmentVariable,
-)
+from launch.actions import IncludeLaunchDescription, SetEnvironmentVariable  # noqa: E402
 from launch.launch_description_sources import PythonLaunchDescriptionSource  # noqa: E402
 import launch_testing  # noqa: E402
 from launch_testing.actions import ReadyToTest  # noqa: E402

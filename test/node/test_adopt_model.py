@@ -29,9 +29,7 @@ class Robot:
 
     def __init__(self, processes, probe: NodeProbe, folder: Path) -> None:
         self.model = linear_model(folder / 'model.onnx', [1, 6], WEIGHTS)
-        np.savez(
-            folder / 'held_out.npz', inputs=INPUTS, labels=(INPUTS @ WEIGHTS).argmax(axis=1)
-        )
+        np.savez(folder / 'held_out.npz', inputs=INPUTS, labels=(INPUTS @ WEIGHTS).argmax(axis=1))
         values = {
             'subject': 'sign',
             'labels': LABELS,
@@ -135,9 +133,7 @@ def test_the_model_changes_between_two_frames_and_none_is_missed(robot, tmp_path
         name: int(now[name]) - int(counted[name])
         for name in ('received', 'published', 'superseded', 'lost', 'adopted')
     }
-    assert grown == {
-        'received': sent, 'published': sent, 'superseded': 0, 'lost': 0, 'adopted': 1
-    }
+    assert grown == {'received': sent, 'published': sent, 'superseded': 0, 'lost': 0, 'adopted': 1}
     assert now['model_hash'] == answer.model_hash
     assert now['parameters_hash'] == answer.parameters_hash
 

@@ -56,9 +56,7 @@ def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> Non
         assert decisions[robots[0]].level == Decision.LEVEL_AGREED
 
 
-def test_three_robots_decide_alike_time_and_again_beside_a_liar(
-    processes, repository, tmp_path
-):
+def test_three_robots_decide_alike_time_and_again_beside_a_liar(processes, repository, tmp_path):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4))
     honest = [name for name in robots.names if name != LIAR]
     support = os.pathsep.join([str(repository / 'test/support'), os.environ.get('PYTHONPATH', '')])

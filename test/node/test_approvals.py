@@ -52,11 +52,7 @@ class Terminal:
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'approve']
         command += ['--robot', 'robot_1']
         self.process = subprocess.Popen(
-            command,
-            stdin=theirs,
-            stdout=theirs,
-            stderr=theirs,
-            env={**os.environ, 'COLUMNS': '80'},
+            command, stdin=theirs, stdout=theirs, stderr=theirs, env={**os.environ, 'COLUMNS': '80'}
         )
         os.close(theirs)
         self.seen = ''

@@ -101,11 +101,7 @@ def test_a_proposal_is_committed_and_every_robot_reads_it(swarm: SwarmProcesses)
     assert decision.raise_for_status() is decision
     assert decision.answered and decision.status is Status.DECIDED
     assert (decision.subject, decision.choice, decision.value) == ('map', 'cellar', b'\x00\xff')
-    assert (decision.level, decision.revision, decision.proposer) == (
-        Level.COMMITTED,
-        1,
-        'robot_1',
-    )
+    assert (decision.level, decision.revision, decision.proposer) == (Level.COMMITTED, 1, 'robot_1')
     assert decision.index > 0 and decision.term == term and decision.stamp_ns > 0
 
     for robot in swarm.robots:
@@ -171,9 +167,7 @@ def test_decide_gives_what_is_decided_already_and_waits_for_a_later_revision(
 
 
 def test_decide_ends_undecided_at_its_timeout_as_a_status(swarm: SwarmProcesses) -> None:
-    decision = with_client(
-        lambda client: answered(lambda: client.decide('silence', timeout=0.5))
-    )
+    decision = with_client(lambda client: answered(lambda: client.decide('silence', timeout=0.5)))
     assert decision.status is Status.UNDECIDED and not decision.answered and decision.reason
     with pytest.raises(NoAnswerError, match='silence: UNDECIDED: ') as caught:
         decision.raise_for_status()
@@ -230,9 +224,7 @@ def test_the_iterator_gives_each_decision_on_its_subject_once(swarm: SwarmProces
     with_client(work)
 
 
-def test_who_begins_late_gets_the_decision_in_force_and_what_follows(
-    swarm: SwarmProcesses,
-) -> None:
+def test_who_begins_late_gets_the_decision_in_force_and_what_follows(swarm: SwarmProcesses) -> None:
     """What was in force before is told only to those who ask for it."""
 
     async def work(client: AsyncioSwarmClient) -> None:

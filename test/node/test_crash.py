@@ -17,16 +17,16 @@ def test_nothing_acknowledged_is_lost_or_doubled_when_the_leader_is_killed(swarm
         victim = probe.leader()
         swarm.kill([victim])
         others = [robot for robot in swarm.names if robot != victim]
-        load.run_until(
-            lambda: all(probe.statuses[r].leader in others for r in others)  # noqa: B023 -- at once
-        )
+        load.run_until(lambda: all(probe.statuses[r].leader in others for r in others))
         load.run_for(20)
         probe.forget([victim])
         swarm.start(victim)
         load.run_until(
-            lambda: victim in probe.statuses  # noqa: B023 -- called at once
-            and probe.statuses[victim].has_quorum  # noqa: B023
-            and probe.statuses[victim].applied_index >= max(load.acknowledged.values())  # noqa: B023
+            lambda victim=victim: (
+                victim in probe.statuses
+                and probe.statuses[victim].has_quorum
+                and probe.statuses[victim].applied_index >= max(load.acknowledged.values())
+            )
         )
     load.finish()
     assert len(load.acknowledged) >= 120

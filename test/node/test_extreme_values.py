@@ -283,9 +283,7 @@ def test_robots_with_all_features(processes, probe, tmp_path, endpoint, figure, 
 
 def simulated_robot(folder: Path, **more: Any) -> list[NodeSpec]:
     robot = {'worker': {'type': 'nav2'}, 'velocity_gate': {'enabled': True}}
-    return simulated(
-        swarm_of(folder, robots=1, simulation={'camera_rate': 0.0}, **robot, **more)
-    )
+    return simulated(swarm_of(folder, robots=1, simulation={'camera_rate': 0.0}, **robot, **more))
 
 
 def test_the_embedded_simulation_and_its_robot(processes, probe, tmp_path, figure, seed):

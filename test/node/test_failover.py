@@ -7,13 +7,7 @@ Five robots under load, their leader killed with -9 again and again, and all of 
 from __future__ import annotations
 
 import pytest
-from swarm_testing.failover import (
-    PARAMETERS,
-    PERIOD_S,
-    kill_leader,
-    p50_p99,
-    start_all_anew,
-)
+from swarm_testing.failover import PARAMETERS, PERIOD_S, kill_leader, p50_p99, start_all_anew
 from swarm_testing.log_checks import check_logs
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.robot_processes import RobotProcesses

@@ -59,9 +59,7 @@ def all_fused(fleet: Fleet, robots: list[str], wet: dict[str, float]) -> float:
     """Wait until robots have fused the evidence of exactly these; returns the oldest age told."""
     expected = central([wet[robot] for robot in robots])
     check = fusion_checks.wait_until_fused
-    waiting = [
-        fleet.begin(robot, check, 'weather', robots, expected, WAIT_S) for robot in robots
-    ]
+    waiting = [fleet.begin(robot, check, 'weather', robots, expected, WAIT_S) for robot in robots]
     return max(future.result() for future in waiting)
 
 

@@ -38,9 +38,7 @@ def evidence_dropped(probe: SwarmProbe, robot: str) -> dict[str, int]:
 def test_what_is_sprayed_on_the_topics_is_counted_and_the_swarm_decides_on(
     processes, repository, reliability
 ):
-    robots = RobotProcesses(
-        processes, 3, {'frames_reliability': reliability, 'frames_depth': 5000}
-    )
+    robots = RobotProcesses(processes, 3, {'frames_reliability': reliability, 'frames_depth': 5000})
     robots.start_all()
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()

@@ -362,11 +362,7 @@ def test_frames_that_lie_about_themselves_are_dropped_and_counted(processes, pro
 
 def test_a_model_of_another_kind_than_declared_is_said(processes, probe, passing):
     node = start(
-        processes,
-        model=str(passing),
-        input='tensor',
-        topic='features',
-        output_kind='probabilities',
+        processes, model=str(passing), input='tensor', topic='features', output_kind='probabilities'
     )
     node.wait_for_output(READY)
     sensor = Sensor(probe, Float32MultiArray, 'features')

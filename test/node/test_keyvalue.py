@@ -10,12 +10,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.client import (
-    KeyEventKind,
-    ResultStatus,
-    Status,
-    SwarmClient,
-)
+from swarm_consensus.client import KeyEventKind, ResultStatus, Status, SwarmClient
 from swarm_consensus.srv import KeyValue
 
 PUT, DELETED, EXPIRED = KeyEventKind.PUT, KeyEventKind.DELETED, KeyEventKind.EXPIRED
@@ -97,9 +92,11 @@ def test_what_one_robot_puts_the_others_read_compare_and_watch(swarm, probe):
         assert await taken(events, 2) == [(PUT, 'lease/c', b'c'), (DELETED, 'lease/c', b'')]
 
     async def everything():
-        async with SwarmClient.connect('robot_1') as first, SwarmClient.connect(
-            'robot_2'
-        ) as second, SwarmClient.connect('robot_3') as third:
+        async with (
+            SwarmClient.connect('robot_1') as first,
+            SwarmClient.connect('robot_2') as second,
+            SwarmClient.connect('robot_3') as third,
+        ):
             maps = third.key_events('map/')
             index = await one(first, second)
             assert await taken(maps, 5) == [

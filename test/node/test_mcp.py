@@ -42,9 +42,7 @@ def test_an_assistant_reads_all_and_changes_only_what_is_granted(
     file.write_text(GRANTS)
     arguments = ['-m', 'swarm_consensus.cli.main', 'mcp', str(file), '--robot', 'robot_1']
     server = StdioServerParameters(
-        command=sys.executable,
-        args=[*arguments, '--timeout', str(WAIT_S)],
-        env=ros_environment,
+        command=sys.executable, args=[*arguments, '--timeout', str(WAIT_S)], env=ros_environment
     )
 
     async def everything() -> None:

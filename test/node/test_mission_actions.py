@@ -34,7 +34,9 @@ class Works:
 
     async def begin(self, client, mission, what, *, takes=0.5, times=0, retry=None, **options):
         goal = {
-            'name': what, 'mission': str(self.folder / mission), 'timeout': takes,
+            'name': what,
+            'mission': str(self.folder / mission),
+            'timeout': takes,
             'input': str(times),
         }
         given = {'goal': goal, 'undo': {'folder': str(self.folder)}, 'options': options}

@@ -60,9 +60,7 @@ class Fleet:
     def __init__(self, folder: Path, processes: ProcessGroup, probe: NodeProbe) -> None:
         self.probe = probe
         linear_model(folder / 'model.onnx', [1, INPUTS_COUNT], BEGUN)
-        np.savez(
-            folder / 'held_out.npz', inputs=INPUTS, labels=(INPUTS @ TRUTH).argmax(axis=1)
-        )
+        np.savez(folder / 'held_out.npz', inputs=INPUTS, labels=(INPUTS @ TRUTH).argmax(axis=1))
         self.robots = SwarmProcesses(processes, folder, YAML)
         self.clients = {name: SwarmClient(probe.node, robot=name) for name in ROBOTS}
         self.beliefs: dict[str, list[Belief]] = {}
@@ -206,7 +204,11 @@ def test_all_robots_change_to_the_version_that_is_decided_and_miss_no_frame(flee
             for name in ('received', 'published', 'superseded', 'lost', 'adopted')
         }
         assert grown == {
-            'received': sent, 'published': sent, 'superseded': 0, 'lost': 0, 'adopted': 1
+            'received': sent,
+            'published': sent,
+            'superseded': 0,
+            'lost': 0,
+            'adopted': 1,
         }, robot
         assert float(now['held_out_accuracy']) > 0.8
     # -- it is the mean of what was learnt, the same at all
@@ -257,26 +259,18 @@ def test_a_robot_that_was_killed_gets_the_version_in_force(fleet: Fleet):
     assert wanted == fleet.in_use('robot_2') != original
     # -- back from its disk, it has neither the versions nor what they were made of
     fleet.robots.start(['robot_3'])
+    probe.wait_for(lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2)
     probe.wait_for(
-        lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2
-    )
-    probe.wait_for(
-        lambda: (
-            fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted
-        )[-1]
+        lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
     # -- killed again, it has everything on its disk
     fleet.robots.kill('robot_3')
     fleet.versions['robot_3'].clear()
     fleet.beliefs['robot_3'].clear()
     fleet.robots.start(['robot_3'])
+    probe.wait_for(lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2)
     probe.wait_for(
-        lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2
-    )
-    probe.wait_for(
-        lambda: (
-            fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted
-        )[-1]
+        lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
 
 

@@ -80,9 +80,7 @@ class Scene:
 
 
 @pytest.fixture
-def scene(
-    ros_environment: dict[str, str], request: pytest.FixtureRequest
-) -> Iterator[Scene]:
+def scene(ros_environment: dict[str, str], request: pytest.FixtureRequest) -> Iterator[Scene]:
     hangs = 'hangs' in request.node.name
     with NodeProbe('/robot_1') as probe:
         scene = Scene(probe, STUCK_S if hangs else PATIENT_S)

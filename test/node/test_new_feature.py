@@ -43,10 +43,7 @@ LINES = {
             'from swarm_consensus.client.shared import AsyncioSharedState, SharedState',
             'from swarm_consensus.client.tally import AsyncioTally, Tally',
         ),
-        (
-            '    tasks = Feature(Tasks, AsyncioTasks)',
-            '    tally = Feature(Tally, AsyncioTally)',
-        ),
+        ('    tasks = Feature(Tasks, AsyncioTasks)', '    tally = Feature(Tally, AsyncioTally)'),
     ),
 }
 

@@ -34,9 +34,7 @@ PLACES = {'cup': 2.0, 'jug': 4.0}
 
 
 def test_what_one_robot_sees_is_in_the_map_of_all(
-    processes: ProcessGroup,
-    ros_environment: dict[str, str],
-    capsys: pytest.CaptureFixture[str],
+    processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     swarm = RobotProcesses(processes, 3, {'objects': True})
     swarm.start_all()
@@ -178,9 +176,7 @@ def pose_of(message: TFMessage) -> Transform:
 
 
 def test_robots_with_odometry_alone_find_the_map_and_publish_where_it_is(
-    processes: ProcessGroup,
-    ros_environment: dict[str, str],
-    capsys: pytest.CaptureFixture[str],
+    processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     """Nothing is claimed before it is known, nor where something else publishes the transform."""
     swarm = RobotProcesses(processes, 2, {'map_from_objects': True})

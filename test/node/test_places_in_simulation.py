@@ -114,9 +114,7 @@ def test_things_are_where_they_are_found(processes: ProcessGroup, repository: Pa
             Problems(),
             lambda frames: None,
         )
-        found = {
-            places: probe.collect(Detection3DArray, f'by_{places}') for places in LIMITS_M
-        }
+        found = {places: probe.collect(Detection3DArray, f'by_{places}') for places in LIMITS_M}
         wheels = probe.publisher(Twist, 'cmd_vel')
         time = WorldTime(probe)
         probe.wait_for(lambda: all(found.values()))

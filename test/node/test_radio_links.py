@@ -77,8 +77,7 @@ def test_a_robot_behind_a_wall_is_parted_from_the_swarm_until_it_is_back(
                 without_quorum(probe, away)
                 and list(alone.alive) == [away]
                 and all(
-                    probe.statuses[robot].has_quorum
-                    and sorted(probe.statuses[robot].alive) == here
+                    probe.statuses[robot].has_quorum and sorted(probe.statuses[robot].alive) == here
                     for robot in here
                 )
             )

@@ -46,9 +46,11 @@ def test_robots_are_updated_one_by_one_and_go_back(
             swarm.start(robot, environment=environment)
             known = max(load.acknowledged.values())
             load.run_until(
-                lambda: robot in probe.statuses
-                and probe.statuses[robot].has_quorum
-                and probe.statuses[robot].applied_index >= known
+                lambda: (
+                    robot in probe.statuses
+                    and probe.statuses[robot].has_quorum
+                    and probe.statuses[robot].applied_index >= known
+                )
             )
 
         def formats() -> set[str]:

@@ -208,8 +208,7 @@ def test_six_robots_cut_in_halves_write_on_and_agree_two_seconds_after_the_heal(
     # What began the hearing of one robot may have been there before another one was heard.
     since = {key: it for key, it in everything[0].items() if not key[0].startswith('heard/')}
     took = {
-        robot: fleet.at(robot, shared_checks.told_all_at, since) - healed
-        for robot in fleet.names
+        robot: fleet.at(robot, shared_checks.told_all_at, since) - healed for robot in fleet.names
     }
     print(f'{total} writes of each kind; agreed after {max(took.values()):.2f} s: {took}')
     assert max(took.values()) <= stretched(AGREE_S)

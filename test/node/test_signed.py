@@ -130,9 +130,7 @@ def test_a_robot_without_keys_is_not_heard(processes, keys):
     robots.start('robot_3')
     with SwarmProbe(robots.names) as probe:
         probe.wait_for(lambda: all(robot in probe.statuses for robot in ROBOTS))
-        probe.wait_for(
-            lambda: all(probe.statuses[robot].frames.forged > 0 for robot in ROBOTS[:2])
-        )
+        probe.wait_for(lambda: all(probe.statuses[robot].frames.forged > 0 for robot in ROBOTS[:2]))
         # It may not know yet who asks.
         probe.insist_on_reading('robot_1', linearizable=False)
         deadline = time.monotonic() + WAIT_S

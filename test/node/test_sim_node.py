@@ -156,9 +156,7 @@ def test_time_stands_still_while_it_is_inactive_and_goes_as_fast_as_it_is_told(
         before = probe.wait_for(lambda: max(0, clock[-1].clock.sec - 2))
         heard = len(clock)
         for transition in ('DEACTIVATE', 'CLEANUP', 'CONFIGURE', 'ACTIVATE'):
-            assert probe.change_state(
-                '/sim_node', getattr(Transition, f'TRANSITION_{transition}')
-            )
+            assert probe.change_state('/sim_node', getattr(Transition, f'TRANSITION_{transition}'))
         # It may be past that again before the answer to the last change is here.
         probe.wait_for(lambda: any(each.clock.sec < before for each in clock[heard:]))
 

@@ -80,8 +80,10 @@ def test_swarm_status_names_the_leader_the_members_and_the_quorum(swarm, probe):
     probe.proposed(probe.propose('robot_1', 'goal', 'go'))
     index, digest = probe.wait_for_equal_logs()
     probe.wait_for(
-        lambda: all(probe.statuses[r].applied_index == index for r in swarm.names)
-        and all(p.match_index == index for p in probe.statuses[leader].peers)
+        lambda: (
+            all(probe.statuses[r].applied_index == index for r in swarm.names)
+            and all(p.match_index == index for p in probe.statuses[leader].peers)
+        )
     )
     for robot, status in probe.statuses.items():
         assert (status.swarm, status.robot) == ('test_swarm', robot)
@@ -181,10 +183,7 @@ def test_a_robot_falls_silent_when_deactivated_and_takes_part_again(swarm, probe
         decision = probe.proposed(probe.propose('robot_1', f'goal/{number}', 'go'))
         assert decision.status == DECIDED, decision.reason
     refused = probe.proposed(probe.propose('robot_3', 'goal/9', 'go'))
-    assert (refused.status, refused.reason) == (
-        Decision.STATUS_REFUSED,
-        'the node is not active',
-    )
+    assert (refused.status, refused.reason) == (Decision.STATUS_REFUSED, 'the node is not active')
     read = probe.read_result(probe.read('robot_3', linearizable=False))
     assert (read.status, read.reason) == (Decision.STATUS_REFUSED, 'the node is not active')
     with pytest.raises(AssertionError, match='rejected'):

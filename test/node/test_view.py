@@ -154,9 +154,7 @@ def test_robots_appear_where_they_are_and_the_mark_of_the_leader_moves_when_it_d
 
     swarm.kill([leader])
     screen.wait_for(lambda: screen.leader() not in ('', leader))
-    screen.wait_for(
-        lambda: {'1 out of reach', '2 together, quorum'} <= set(screen.texts('parts'))
-    )
+    screen.wait_for(lambda: {'1 out of reach', '2 together, quorum'} <= set(screen.texts('parts')))
 
     # What is no longer kept true is taken away.
     assert view.interrupt() == 0

@@ -83,9 +83,7 @@ def base_environment() -> dict[str, str]:
 
 @pytest.fixture(scope='module')
 def workspace(
-    tmp_path_factory: pytest.TempPathFactory,
-    repository: Path,
-    base_environment: dict[str, str],
+    tmp_path_factory: pytest.TempPathFactory, repository: Path, base_environment: dict[str, str]
 ) -> Path:
     """A colcon workspace with the package built in it."""
     folder = tmp_path_factory.mktemp('workspace')

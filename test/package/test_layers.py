@@ -72,9 +72,7 @@ RULES = {
     ),
     'inference': rule('protocols', 'numpy onnx onnxruntime PIL'),
     'perception': rule('protocols decision', 'numpy scipy'),
-    'recording': rule(
-        'protocols decision missions storage transport runtime', 'mcap msgspec'
-    ),
+    'recording': rule('protocols decision missions storage transport runtime', 'mcap msgspec'),
     'views': rule('protocols decision transport runtime', 'numpy rich'),
     'nodes': Rule(BELOW_NODES, None, ros=True),
     'sim': Rule(BELOW_NODES | {'nodes', 'simulation'}, None, ros=True),

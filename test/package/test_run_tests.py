@@ -67,10 +67,7 @@ def test_a_run_beside_others_gives_way_and_every_failure_counts(
 ) -> None:
     (tmp_path / 'test_it.py').write_text(TESTS)
     done = subprocess.run(
-        [sys.executable, PROGRAM, *runs, *MORE],
-        cwd=tmp_path,
-        capture_output=True,
-        text=True,
+        [sys.executable, PROGRAM, *runs, *MORE], cwd=tmp_path, capture_output=True, text=True
     )
     assert done.returncode == code, done.stdout + done.stderr
     # What the one beside prints comes last.

@@ -232,9 +232,7 @@ def silent_after_the_end(patch: pytest.MonkeyPatch) -> None:
 
 def ask_for_what_the_proposer_alone_has(patch: pytest.MonkeyPatch) -> None:
     """Of two values of a liar the one is asked for that only the liar vouches for."""
-    patch.setattr(
-        ReliableBroadcast, '_certainty', lambda self, root: (self._offered == root, root)
-    )
+    patch.setattr(ReliableBroadcast, '_certainty', lambda self, root: (self._offered == root, root))
 
 
 MUTATIONS: tuple[Mutation, ...] = (

@@ -7,12 +7,7 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.simulation.linearizability import (
-    NEVER,
-    Operation,
-    SearchTooLong,
-    check,
-)
+from swarm_consensus.simulation.linearizability import NEVER, Operation, SearchTooLong, check
 from swarm_consensus.simulation.register import UNDECIDED, Call, Kind, Register, RegisterModel, blur
 
 History = list[Operation[Call]]
@@ -90,11 +85,7 @@ GOOD: dict[str, History] = {
 }
 
 BAD: dict[str, History] = {
-    'a stale read': [
-        write('x', 1, 2, (1, 'x')),
-        write('y', 3, 4, (2, 'y')),
-        read(5, 6, (1, 'x')),
-    ],
+    'a stale read': [write('x', 1, 2, (1, 'x')), write('y', 3, 4, (2, 'y')), read(5, 6, (1, 'x'))],
     'a read of nothing after a write': [write('x', 1, 2, (1, 'x')), read(3, 4, UNDECIDED)],
     'a read of what nobody wrote': [read(1, 2, (1, 'x'))],
     'a read of what is written later': [read(1, 2, (1, 'x')), write('x', 3, 4, (1, 'x'))],
@@ -109,10 +100,7 @@ BAD: dict[str, History] = {
         write('y', 3, 4, (2, 'y')),
         read(5, 6, (3, 'x')),
     ],
-    'an acknowledged write is lost': [
-        write('x', 1, 2, (1, 'x')),
-        write('y', 3, 4, (1, 'y')),
-    ],
+    'an acknowledged write is lost': [write('x', 1, 2, (1, 'x')), write('y', 3, 4, (1, 'y'))],
     'two compare-and-sets win the same revision': [
         write('x', 1, 10, (1, 'x'), expected=0),
         write('y', 2, 9, (1, 'y'), expected=0),

@@ -115,9 +115,7 @@ def write(network: Network, path: Path, size: tuple[int, int], labels: Sequence[
     sizes = graph.node('Mul', [graph.node('Exp', ['s']), 'side'])
     objectness = _local_maxima(graph, graph.node('Sigmoid', ['o']), size)
     scores = graph.node('Mul', [objectness, graph.node('Softmax', ['c'], axis=1)])
-    graph.nodes.append(
-        helper.make_node('Concat', [middles, sizes, scores], ['output0'], axis=1)
-    )
+    graph.nodes.append(helper.make_node('Concat', [middles, sizes, scores], ['output0'], axis=1))
     value_info = helper.make_tensor_value_info
     count = (size[0] // CELL) * (size[1] // CELL)
     model = helper.make_model(

@@ -84,9 +84,7 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
     )
 
 
-def overlaps_of(
-    boxes: NDArray[np.floating], others: NDArray[np.floating]
-) -> NDArray[np.floating]:
+def overlaps_of(boxes: NDArray[np.floating], others: NDArray[np.floating]) -> NDArray[np.floating]:
     """Return the intersection over the union of each box with each other one, shape (n, m)."""
     low = np.maximum(boxes[:, None, :2], others[None, :, :2])
     high = np.minimum(boxes[:, None, 2:], others[None, :, 2:])

@@ -20,11 +20,7 @@ from swarm_consensus.perception.rigid import Transform
 from swarm_consensus.perception.sighting import CameraView
 from swarm_consensus.perception.surfaces import DepthPicture
 from swarm_consensus.perception.tracking import NEAR_M, TO_OPTICAL, WHOLE_SHARE
-from swarm_consensus.simulation.embedded.model import (
-    CAMERA_AHEAD_M,
-    CAMERA_DOWN,
-    CAMERA_HEIGHT_M,
-)
+from swarm_consensus.simulation.embedded.model import CAMERA_AHEAD_M, CAMERA_DOWN, CAMERA_HEIGHT_M
 from swarm_consensus.simulation.embedded.physics import Physics
 
 THRESHOLDS = Thresholds(score_min=SCORE_MIN, overlap_max=0.3, detections_max=100)

@@ -333,8 +333,7 @@ class Search:
         now_ns = round(seconds * SECOND)
         done = {
             name: sum(
-                any(who == name for who in record.done)
-                for record in fullest.records.values()
+                any(who == name for who in record.done) for record in fullest.records.values()
             )
             for name in self.robots
         }

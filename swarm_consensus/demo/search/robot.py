@@ -26,12 +26,7 @@ from swarm_consensus.perception.object_map.object_map import MapSettings, Object
 from swarm_consensus.perception.object_map.pages import Page
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import (
-    AddTask,
-    AddTaskAtObject,
-    ReportKind,
-    TaskRecord,
-)
+from swarm_consensus.protocols.tasks import AddTask, AddTaskAtObject, ReportKind, TaskRecord
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
@@ -259,9 +254,7 @@ class SearchRobot:
             return 0.0, 0.0
         return self._pilot.drive(self._pose, self._home, scan, now_s)
 
-    def _inspect(
-        self, job: _Job, scan: NDArray[np.float64], now_s: float
-    ) -> tuple[float, float]:
+    def _inspect(self, job: _Job, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:
         """Face it and look, some times."""
         if job.looks >= INSPECT_LOOKS:
             return self._end(ReportKind.DONE, f'{job.looks} looks')

@@ -208,9 +208,7 @@ class Team:
             ends.append(cut(report, REPORT_BYTES_MAX))
             return 'accepted'
 
-        async def hand_over(
-            note: str, skills: tuple[str, ...], at: tuple[float, ...] = ()
-        ) -> str:
+        async def hand_over(note: str, skills: tuple[str, ...], at: tuple[float, ...] = ()) -> str:
             """
             Give your task to a teammate with other skills, with a note of what it has to know.
 

@@ -43,9 +43,7 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
 def as_rgb(pixels: Pixels) -> NDArray[Any]:
     """Return a picture of any encoding as RGB, uint8 [height, width, 3]."""
     height, width = pixels.geometry.height, pixels.geometry.width
-    spec = Spec(
-        InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=Task.DETECTION
-    )
+    spec = Spec(InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=Task.DETECTION)
     whole = ImagePreprocessor(spec, (height, width, 3), np.dtype(np.uint8))
     whole.write(pixels)
     return whole.buffer

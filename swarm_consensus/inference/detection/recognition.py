@@ -14,20 +14,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.inference.detection.boxes import (
-    Encoding,
-    Form,
-    Grid,
-    find_encoding,
-    grid_of,
-)
-from swarm_consensus.inference.detection.heads import (
-    SCORE_TOLERANCE,
-    Final,
-    Head,
-    Listed,
-    Table,
-)
+from swarm_consensus.inference.detection.boxes import Encoding, Form, Grid, find_encoding, grid_of
+from swarm_consensus.inference.detection.heads import SCORE_TOLERANCE, Final, Head, Listed, Table
 from swarm_consensus.inference.detection.scoring import find_scoring
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes

@@ -300,20 +300,12 @@ def fitted(mine: Floats, theirs: Floats, variances: Floats | None = None) -> Ali
         variance = max(variance, 1.0)
     size = float(weights @ (x**2 + y**2))
     return Alignment(
-        heading,
-        shift,
-        (),
-        math.sqrt(variance / total),
-        math.sqrt(variance / max(size, 1e-9)),
+        heading, shift, (), math.sqrt(variance / total), math.sqrt(variance / max(size, 1e-9))
     )
 
 
 def _evidence(
-    settings: AlignmentSettings,
-    one: Landmarks,
-    other: Landmarks,
-    pairs: _Pairs,
-    found: Alignment,
+    settings: AlignmentSettings, one: Landmarks, other: Landmarks, pairs: _Pairs, found: Alignment
 ) -> float:
     """Return by how much likelier the places are with a transform than by chance, as log-ratio."""
     rows, columns = np.array(found.matches, np.int64).T

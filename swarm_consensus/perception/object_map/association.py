@@ -125,9 +125,7 @@ def totals(rows: Floats, groups: Integers, count: int) -> Floats:
     return np.asarray(sums, np.float64).reshape(count, width)
 
 
-def fused(
-    settings: AssociationSettings, tracks: Estimates, groups: Integers, count: int
-) -> Fused:
+def fused(settings: AssociationSettings, tracks: Estimates, groups: Integers, count: int) -> Fused:
     """
     Return what tracks say together, each once.
 

@@ -110,4 +110,3 @@ def moved(tracks: Estimates, ways: Mapping[str, Alignment]) -> Estimates:
         velocities=(turns @ tracks.velocities[..., None])[..., 0],
         covariances=covariances,
     )
-

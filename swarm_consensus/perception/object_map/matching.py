@@ -13,13 +13,7 @@ import numpy as np
 
 from swarm_consensus.perception import evidence
 from swarm_consensus.perception.object_map.association import AssociationSettings, fused, totals
-from swarm_consensus.perception.object_map.estimates import (
-    US,
-    Estimates,
-    Flags,
-    Floats,
-    Integers,
-)
+from swarm_consensus.perception.object_map.estimates import US, Estimates, Flags, Floats, Integers
 from swarm_consensus.perception.object_map.identities import Identity, identities
 from swarm_consensus.perception.object_map.pages import ODDS_STEP, Denial
 from swarm_consensus.perception.object_map.reliability import Doubt, agreeing, inventors
@@ -223,11 +217,7 @@ def _superseded(tracks: Estimates) -> Flags:
 
 
 def _presence(
-    tracks: Estimates,
-    groups: Integers,
-    found: Sequence[Identity],
-    denied: Denials,
-    stays_s: float,
+    tracks: Estimates, groups: Integers, found: Sequence[Identity], denied: Denials, stays_s: float
 ) -> tuple[Floats, Integers]:
     """
     Return how probably each object is in its place, and how many robots have looked in vain.

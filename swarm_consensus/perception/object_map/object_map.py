@@ -19,12 +19,7 @@ from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.object_map.absences import Absences, Sight
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.association import AssociationSettings
-from swarm_consensus.perception.object_map.estimates import (
-    IN_MAP,
-    LOST_MS,
-    Floats,
-    TeamTracks,
-)
+from swarm_consensus.perception.object_map.estimates import IN_MAP, LOST_MS, Floats, TeamTracks
 from swarm_consensus.perception.object_map.frames import (
     FrameName,
     Told,

@@ -111,9 +111,7 @@ class Agreement:
             where = statement.subject, statement.epoch
             subject = self._subjects.open(where[0])
             held = inputs.pop(where, {})
-            instance = self._under_way.make(
-                subject, where[1], self._me, self._now, statement, held
-            )
+            instance = self._under_way.make(subject, where[1], self._me, self._now, statement, held)
             instance.restored(held)
             if where[1] <= subject.settled:
                 self._settled.add(subject, instance)

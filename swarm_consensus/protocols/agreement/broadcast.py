@@ -218,15 +218,16 @@ class ReliableBroadcast:
         roots = [
             root
             for root in sorted(self._echoed.keys() | self._ready.keys())
-            if self._attested(root)
-            and ((held := self._values.get(root)) is None or held.missing)
+            if self._attested(root) and ((held := self._values.get(root)) is None or held.missing)
         ]
         if not roots:
             return None
         root = max(roots, key=self._certainty)
         held = self._values.get(root)
-        missing = () if held is None else tuple(
-            index for index, part in enumerate(held.parts) if part is None
+        missing = (
+            ()
+            if held is None
+            else tuple(index for index, part in enumerate(held.parts) if part is None)
         )
         return root, missing, self._echoed.get(root, 0) & ~(1 << self._me)
 

@@ -51,10 +51,7 @@ class Kind(IntEnum):
 
 # (kind, round, value, mask of the proposers whose agreements it is about)
 Vote = tuple[
-    Kind,
-    Annotated[int, _ROUND],
-    Annotated[int, Bounds(maximum=3)],
-    Annotated[bytes, _MASK],
+    Kind, Annotated[int, _ROUND], Annotated[int, Bounds(maximum=3)], Annotated[bytes, _MASK]
 ]
 # (proposer, hash of the value)
 Link = tuple[Annotated[int, _INDEX], Annotated[bytes, _DIGEST]]
@@ -182,13 +179,7 @@ class Standings:
 # What goes between robots within one instance; the rest is for those that were away.
 InstanceMessage = Piece | PiecesWanted | Statement
 
-Message = (
-    InstanceMessage
-    | OutcomeWanted
-    | OutcomeNotification
-    | StandingsWanted
-    | Standings
-)
+Message = InstanceMessage | OutcomeWanted | OutcomeNotification | StandingsWanted | Standings
 MESSAGE_TYPES = (
     Piece,
     PiecesWanted,

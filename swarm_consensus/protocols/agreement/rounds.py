@@ -42,12 +42,7 @@ class Rounds(ABC, Generic[RoundT]):
     """
 
     def __init__(
-        self,
-        thresholds: Thresholds,
-        me: int,
-        proposer: int,
-        voice: Voice,
-        round_type: type[RoundT],
+        self, thresholds: Thresholds, me: int, proposer: int, voice: Voice, round_type: type[RoundT]
     ) -> None:
         self._thresholds = thresholds
         self._me = me

@@ -49,8 +49,7 @@ class Settled:
     def idle(self) -> bool:
         """Whether nothing is due by time alone."""
         return all(
-            instance.repetitions >= SETTLED_REPETITIONS_MAX
-            for instance in self._instances.values()
+            instance.repetitions >= SETTLED_REPETITIONS_MAX for instance in self._instances.values()
         )
 
     def add(self, record: Subject, instance: Instance) -> None:

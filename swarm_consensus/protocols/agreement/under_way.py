@@ -45,8 +45,7 @@ class UnderWay(dict[tuple[str, int], Instance]):
         """Return whether a robot has opened as many instances as it may without the others."""
         share = max(OPENED_ALONE_MIN, self._config.instances_max // len(self._config.robots))
         alone = sum(
-            instance.opener == place and instance.subset.speakers <= 1
-            for instance in self.values()
+            instance.opener == place and instance.subset.speakers <= 1 for instance in self.values()
         )
         return alone >= share
 

@@ -15,13 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from swarm_consensus.protocols.agreement.messages import (
-    Kind,
-    Link,
-    Share,
-    Statement,
-    Vote,
-)
+from swarm_consensus.protocols.agreement.messages import Kind, Link, Share, Statement, Vote
 
 _REPEATING = frozenset(kind for kind in Kind if kind.repeats)
 _BINDING = frozenset({Kind.AUX, Kind.CONF, Kind.GRADE})
@@ -190,8 +184,10 @@ class Voice:
             tuple(sorted(self._echoes.items())),
             tuple(sorted(self._readies.items())),
             _grouped(
-                [(kind, about, round_, value) for (kind, about, round_, _), value
-                 in self._votes.items()]
+                [
+                    (kind, about, round_, value)
+                    for (kind, about, round_, _), value in self._votes.items()
+                ]
             ),
             tuple((about, round_, share) for (about, round_), share in self._shares.items()),
             self._settled,

@@ -79,10 +79,7 @@ class Board:
         self.absent = robots
 
     def _replace(
-        self,
-        robot: str,
-        before: Iterable[tuple[str, float]],
-        after: Iterable[tuple[str, float]],
+        self, robot: str, before: Iterable[tuple[str, float]], after: Iterable[tuple[str, float]]
     ) -> None:
         old, new = dict(before), dict(after)
         for task, bid in old.items():

@@ -38,11 +38,7 @@ class Assignment:
 
 
 def sequential_greedy(
-    field: Field,
-    workers: Sequence[Worker],
-    scoring: Scoring,
-    bundle_max: int,
-    now_s: float = 0.0,
+    field: Field, workers: Sequence[Worker], scoring: Scoring, bundle_max: int, now_s: float = 0.0
 ) -> Assignment:
     """
     Give tasks away in the order of bids, until none gains anything.

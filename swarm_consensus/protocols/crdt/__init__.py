@@ -23,13 +23,7 @@ from swarm_consensus.protocols.crdt.messages import (
     Pull,
     Pulled,
 )
-from swarm_consensus.protocols.crdt.operations import (
-    Action,
-    Item,
-    Operation,
-    items_at,
-    page,
-)
+from swarm_consensus.protocols.crdt.operations import Action, Item, Operation, items_at, page
 from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.protocols.crdt.settlement import Settlement
 from swarm_consensus.protocols.crdt.state import State

@@ -55,9 +55,7 @@ class Piece:
         return Delta(tuple(self._places), tuple(self._writes), spans)
 
 
-def deltas_of(
-    writes: Iterable[Write], removed: Iterable[Dot], bytes_max: int
-) -> Iterator[Delta]:
+def deltas_of(writes: Iterable[Write], removed: Iterable[Dot], bytes_max: int) -> Iterator[Delta]:
     """
     Give some changes as deltas.
 

@@ -14,12 +14,7 @@ from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.crdt.context import Context, Dot, context_of
 from swarm_consensus.protocols.crdt.ids import ID_CHARACTERS_MAX, LEVEL_MAX
 from swarm_consensus.protocols.crdt.kinds import Write
-from swarm_consensus.protocols.crdt.messages import (
-    Message,
-    WireSpans,
-    WriterTable,
-    spans_in,
-)
+from swarm_consensus.protocols.crdt.messages import Message, WireSpans, WriterTable, spans_in
 from swarm_consensus.protocols.crdt.settlement import Settlement
 from swarm_consensus.protocols.values import value
 

@@ -21,8 +21,7 @@ BUCKETS = 256
 HASH_BYTES = 8
 
 WriterTable = Annotated[
-    tuple[Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)], ...],
-    Bounds(length_max=WRITERS_MAX),
+    tuple[Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)], ...], Bounds(length_max=WRITERS_MAX)
 ]
 _Level = Annotated[int, Bounds(maximum=LEVEL_MAX)]
 # place of the writer in the table, first and last sequence number

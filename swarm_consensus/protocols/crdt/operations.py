@@ -4,13 +4,7 @@ from __future__ import annotations
 
 from enum import IntEnum
 
-from swarm_consensus.protocols.crdt.kinds import (
-    Kind,
-    count_of,
-    items_of,
-    values_of,
-    winner,
-)
+from swarm_consensus.protocols.crdt.kinds import Kind, count_of, items_of, values_of, winner
 from swarm_consensus.protocols.crdt.state import State
 from swarm_consensus.protocols.values import value
 

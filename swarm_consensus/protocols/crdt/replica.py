@@ -82,9 +82,7 @@ class Replica(LocalWrites):
         write that had seen nothing would stand beside everything. It waits no longer than
         `listen_ticks` for that; the caller sees to it.
         """
-        return (
-            bool(self._own) or self._peers.in_step or self._ticks >= self.config.listen_ticks
-        )
+        return bool(self._own) or self._peers.in_step or self._ticks >= self.config.listen_ticks
 
     @property
     def used(self) -> bool:
@@ -218,9 +216,7 @@ class Replica(LocalWrites):
         """Return whether dots were seen under the last name that are none of this store."""
         name = self._last_name
         own = self._own.get(name)
-        return own is not None and (
-            context.rows.get(name, 0) > own.last or name in context.gaps
-        )
+        return own is not None and (context.rows.get(name, 0) > own.last or name in context.gaps)
 
     def _is_known_there(self, sender: str) -> None:
         """Note that a robot knows no more of this one than this store does."""
@@ -332,9 +328,7 @@ class Replica(LocalWrites):
     def _standing(self) -> Standing:
         context: Context = self.state.context
         writers, spans = tabled(list(context.spans()))
-        return Standing(
-            tuple(self._own.values()), context.level, writers, spans, self._settlement
-        )
+        return Standing(tuple(self._own.values()), context.level, writers, spans, self._settlement)
 
     def image(self) -> Image:
         """Return all that a store would hold of this replica."""
@@ -343,4 +337,3 @@ class Replica(LocalWrites):
 
 def _age(write: Write) -> tuple[int, int, str, int]:
     return boot_of(write[3]), level_of(write[3]), write[3], write[4]
-

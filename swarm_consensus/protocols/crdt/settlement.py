@@ -124,10 +124,7 @@ def _age(writer: str) -> tuple[int, int, str]:
 
 
 def settle(
-    context: Context,
-    before: Settlement | None,
-    proposer: str,
-    is_gone: Callable[[str], bool],
+    context: Context, before: Settlement | None, proposer: str, is_gone: Callable[[str], bool]
 ) -> Settlement | None:
     """
     Return the record of the next level, by what one replica has seen; None: nothing to settle.
@@ -173,4 +170,3 @@ def _retired(
         retired_from = oldest + 1
     named += [(name, gone[name], level) for name in sorted(gone)]
     return tuple(named), retired_from
-

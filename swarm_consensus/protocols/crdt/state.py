@@ -23,13 +23,7 @@ import zlib
 from swarm_consensus.protocols.crdt.context import Context, Dot
 from swarm_consensus.protocols.crdt.deltas import Piece
 from swarm_consensus.protocols.crdt.kinds import REQUEST, Kind, Write
-from swarm_consensus.protocols.crdt.messages import (
-    BUCKETS,
-    HASH_BYTES,
-    Delta,
-    HashRange,
-    tabled,
-)
+from swarm_consensus.protocols.crdt.messages import BUCKETS, HASH_BYTES, Delta, HashRange, tabled
 
 # What a write takes in memory beside key, element and value, about.
 WRITE_OVERHEAD_BYTES = 400
@@ -433,4 +427,3 @@ def _context_bytes(context: Context) -> bytes:
         parts += [_RANGE.pack(first, last) for first, last in gaps]
     parts.append(b'\xff\xff')
     return b''.join(parts)
-

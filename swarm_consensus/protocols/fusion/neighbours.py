@@ -65,9 +65,7 @@ class Neighbours:
     :raises ValueError: more robots than a mask holds.
     """
 
-    def __init__(
-        self, robot: str, robots: Sequence[str], near_ticks: int, far_ticks: int
-    ) -> None:
+    def __init__(self, robot: str, robots: Sequence[str], near_ticks: int, far_ticks: int) -> None:
         if len(robots) > ROBOTS_MAX:
             raise ValueError(f'{len(robots)} robots; evidence travels among {ROBOTS_MAX} at most')
         self.robot = robot

@@ -150,10 +150,7 @@ class Robust:
         self.rounds += 1
         self._sequence += 1
         message = Estimate(
-            self.config.topic,
-            self.config.incarnation,
-            self._sequence,
-            tuple(self.values.tolist()),
+            self.config.topic, self.config.incarnation, self._sequence, tuple(self.values.tolist())
         )
         return Effects((Send(message, f'estimate {self.config.topic}'),))
 

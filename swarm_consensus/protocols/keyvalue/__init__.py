@@ -31,13 +31,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     prefix_end,
 )
 from swarm_consensus.protocols.keyvalue.store import KeyValueImage, KeyValueStore, Page
-from swarm_consensus.protocols.keyvalue.watch import (
-    Event,
-    EventKind,
-    WatchEnd,
-    WatchEnded,
-    Watches,
-)
+from swarm_consensus.protocols.keyvalue.watch import Event, EventKind, WatchEnd, WatchEnded, Watches
 
 __all__ = [
     'ANY',

@@ -197,9 +197,7 @@ class Activities:
         else:
             final = self._was_last(activity) or asked.kind in activity.scheduled.retry.final_kinds
             final = final or asked.end is EndKind.STOPPED
-            record(
-                row, ActivityFailed(number, activity.attempt, asked.kind, asked.message, final)
-            )
+            record(row, ActivityFailed(number, activity.attempt, asked.kind, asked.message, final))
             if final:
                 self._drop(row, number)
             else:
@@ -207,9 +205,7 @@ class Activities:
 
     @staticmethod
     def _was_last(activity: Activity) -> bool:
-        return (
-            activity.cancel_asked or activity.attempt >= activity.scheduled.retry.attempts_max
-        )
+        return activity.cancel_asked or activity.attempt >= activity.scheduled.retry.attempts_max
 
     def _again(self, row: MissionRow, activity: Activity, wait: bool) -> None:
         number, retry = activity.scheduled.number, activity.scheduled.retry

@@ -125,9 +125,7 @@ class Missions:
 
     # -- operations -------------------------------------------------------------------------------
 
-    def apply(
-        self, index: int, operation: Operation, time_ms: int, alive: Alive
-    ) -> MissionResult:
+    def apply(self, index: int, operation: Operation, time_ms: int, alive: Alive) -> MissionResult:
         """
         Do what is asked.
 
@@ -356,9 +354,7 @@ class Missions:
             row.children[event.number] = child
             return
         message = 'there is no room for it, its name is too long, or there is one of this name'
-        self.record(
-            row, ChildEnded(event.number, MissionStatus.FAILED, b'', 'NotBegun', message)
-        )
+        self.record(row, ChildEnded(event.number, MissionStatus.FAILED, b'', 'NotBegun', message))
 
     def _continue(self, row: MissionRow, event: MissionContinued) -> None:
         self._leave(row)
@@ -487,5 +483,3 @@ class Missions:
             raise ImageError('a timer of a mission that is not open')
         self.timers = Timers.restored(image.timers)
         return self
-
-

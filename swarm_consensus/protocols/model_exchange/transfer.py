@@ -125,11 +125,7 @@ class Transfer:
     """
 
     def __init__(
-        self,
-        config: TransferConfig,
-        random: Random,
-        held: Callable[[bytes], bool],
-        read: Read,
+        self, config: TransferConfig, random: Random, held: Callable[[bytes], bool], read: Read
     ) -> None:
         self._config = config
         self._random = random

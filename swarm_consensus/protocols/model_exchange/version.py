@@ -114,11 +114,7 @@ def version_from(data: bytes) -> ModelVersion:
         if at != len(data):
             raise ParametersError(f'{len(data) - at} bytes beside the version')
         return ModelVersion(
-            architecture,
-            base,
-            Rule(RuleKind(kind), trim),
-            tuple(contributions),
-            Blob(size, root),
+            architecture, base, Rule(RuleKind(kind), trim), tuple(contributions), Blob(size, root)
         )
     except (struct.error, ValueError) as error:
         raise ParametersError(f'no version of a model: {error}') from error

@@ -15,13 +15,7 @@ from typing import Any
 from swarm_consensus.protocols.raft.changes import decode_membership
 from swarm_consensus.protocols.raft.config import NUMBER_MAX, TERM_JUMP_MAX, RaftConfig
 from swarm_consensus.protocols.raft.effects import Send
-from swarm_consensus.protocols.raft.entry import (
-    Entry,
-    EntryKind,
-    HardState,
-    Membership,
-    Restored,
-)
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Membership, Restored
 from swarm_consensus.protocols.raft.errors import InvariantError
 from swarm_consensus.protocols.raft.log import RaftLog
 from swarm_consensus.protocols.raft.memberships import Memberships

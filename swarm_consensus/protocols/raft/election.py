@@ -24,12 +24,7 @@ from swarm_consensus.protocols.raft.config import NUMBER_MAX, RANK_DECAY_ROUNDS,
 from swarm_consensus.protocols.raft.core import Core
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.raft.messages import (
-    AppendReply,
-    Message,
-    VoteReply,
-    VoteRequest,
-)
+from swarm_consensus.protocols.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.protocols.raft.quorum import Tally, halves, tally
 from swarm_consensus.protocols.raft.status import Contradiction, Drop, Role
 

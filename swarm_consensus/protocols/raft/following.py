@@ -85,9 +85,7 @@ class Following(Election):
     def _sign_of_life(self) -> Send | None:
         if self._role is _LEADER or not self._hears_leader:
             return None
-        alive = HeartbeatReply(
-            self._term, self._robot, 0, 0, self._config.priority, self._lost
-        )
+        alive = HeartbeatReply(self._term, self._robot, 0, 0, self._config.priority, self._lost)
         return Send((self._leader,), alive)
 
     def _follow(self, term: int, leader: str, index: int) -> bool:

@@ -419,15 +419,7 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
 
 # What must go out first where the radio cannot carry everything: losing it costs an election.
 ELECTION_TYPES: frozenset[type[Message]] = frozenset(
-    {
-        VoteRequest,
-        VoteReply,
-        Heartbeat,
-        HeartbeatReply,
-        TimeoutNow,
-        ChangeRequest,
-        ChangeReply,
-    }
+    {VoteRequest, VoteReply, Heartbeat, HeartbeatReply, TimeoutNow, ChangeRequest, ChangeReply}
 )
 
 # What goes out last: pieces of state for robots that were away for long.

@@ -12,15 +12,8 @@ from collections.abc import Callable, Container
 from random import Random
 from typing import Any
 
-from swarm_consensus.protocols.raft.changes import (
-    TOKEN_BYTES_MAX,
-    robot_of,
-)
-from swarm_consensus.protocols.raft.config import (
-    ENTRY_OVERHEAD_BYTES,
-    NUMBER_MAX,
-    RaftConfig,
-)
+from swarm_consensus.protocols.raft.changes import TOKEN_BYTES_MAX, robot_of
+from swarm_consensus.protocols.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX, RaftConfig
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Restored
 from swarm_consensus.protocols.raft.following import Following

@@ -22,11 +22,7 @@ from typing import Any
 
 from swarm_consensus.protocols.raft.changes import is_sound
 from swarm_consensus.protocols.raft.chunks import DIGEST_BYTES, Incoming, Source
-from swarm_consensus.protocols.raft.config import (
-    NUMBER_MAX,
-    TRAILING_FACTOR_SENDING,
-    RaftConfig,
-)
+from swarm_consensus.protocols.raft.config import NUMBER_MAX, TRAILING_FACTOR_SENDING, RaftConfig
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Entry, Restored, Snapshot, SnapshotMark
 from swarm_consensus.protocols.raft.errors import ConfigError, InvariantError

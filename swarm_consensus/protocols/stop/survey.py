@@ -95,9 +95,7 @@ class Survey:
         self._reported += 1
         answers = [each for each, at in self._questions.values() if now - at <= self._valid]
         self.must_answer = False
-        return MotionReport(
-            self._robot, self._incarnation, self._reported, motion, tuple(answers)
-        )
+        return MotionReport(self._robot, self._incarnation, self._reported, motion, tuple(answers))
 
     def take_questions(self) -> tuple[Question, ...]:
         """Return the questions to ask and to pass on, once."""

@@ -279,11 +279,7 @@ class TaskBook:
             self._duties[robot].tasks.add(name)
         self._change(
             replace(
-                record,
-                award=self._index,
-                robots=operation.robots,
-                holders=tuple(robots),
-                done=(),
+                record, award=self._index, robots=operation.robots, holders=tuple(robots), done=()
             ),
             TaskStatus.AWARDED,
             '',

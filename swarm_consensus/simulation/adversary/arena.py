@@ -43,10 +43,7 @@ VALUE_BYTES_MAX = 4096
 AFTERMATH = 500
 # How often the rounds are looked at, in steps.
 LOOK_EVERY = 16
-SCRIPTS: dict[str, type[Scripted]] = {
-    COIN_FOLLOWER: CoinFollower,
-    THROWS_FOLLOWER: ThrowsFollower,
-}
+SCRIPTS: dict[str, type[Scripted]] = {COIN_FOLLOWER: CoinFollower, THROWS_FOLLOWER: ThrowsFollower}
 PROMISES: tuple[type[Check], ...] = (Agreement, Validity, Totality, Consistency, Custody)
 
 

@@ -69,9 +69,7 @@ class CoinFollower(Scripted):
             yield from self.vote(epoch, [other], robot, support, round_, 1 - wants[robot])
         for side in (0, 1):
             for robot in early:
-                yield from self.vote(
-                    epoch, early, robot, support, round_, side ^ wants[robot]
-                )
+                yield from self.vote(epoch, early, robot, support, round_, side ^ wants[robot])
         for robot in early:
             yield from self.vote(epoch, early, robot, aux, round_, wants[robot])
             yield from self.take(epoch, early, robot, (aux.name, round_, 1 - wants[robot]))
@@ -180,8 +178,6 @@ class CoinFollower(Scripted):
             share = mint.share(names[liar], name)
             if self.random.random() < 0.5:
                 share = self.random.randbytes(SHARE_BYTES)
-            message = Statement(
-                SUBJECT, epoch, False, shares=((self.target, round_, share),)
-            )
+            message = Statement(SUBJECT, epoch, False, shares=((self.target, round_, share),))
             yield self.forge_of(liar, receiver, message)
         yield from self.take(epoch, senders, receiver, ('share', round_, 0))

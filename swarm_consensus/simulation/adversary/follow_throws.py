@@ -63,9 +63,7 @@ class ThrowsFollower(Scripted):
 
     # -- the first half -------------------------------------------------------------------------
 
-    def _first(
-        self, epoch: int, round_: int, wants: dict[int, int], side: int
-    ) -> Iterator[Flight]:
+    def _first(self, epoch: int, round_: int, wants: dict[int, int], side: int) -> Iterator[Flight]:
         """Where robots only crash: those who see nothing alone hear of the other side first."""
         with_it = [robot for robot in self.honest if wants[robot] == side]
         without = [robot for robot in self.honest if wants[robot] != side]
@@ -75,9 +73,7 @@ class ThrowsFollower(Scripted):
         for robot in self.honest:
             if robot != witness:
                 opposite = without if wants[robot] == side else with_it
-                yield from self.take(
-                    epoch, opposite[:1], robot, (aux, round_, 1 - wants[robot])
-                )
+                yield from self.take(epoch, opposite[:1], robot, (aux, round_, 1 - wants[robot]))
                 yield from self.take(epoch, with_it, robot, (aux, round_, side))
                 yield from self.take(epoch, without, robot, (aux, round_, 1 - side))
 
@@ -98,9 +94,7 @@ class ThrowsFollower(Scripted):
             yield from self.vote(epoch, self.honest, robot, support, round_, held[robot])
         for robot in self.honest:
             yield from self.vote(epoch, self.honest, robot, support, round_, 1 - held[robot])
-        with_it = [
-            robot for robot in self.honest if self.said(epoch, robot, aux, round_) == side
-        ]
+        with_it = [robot for robot in self.honest if self.said(epoch, robot, aux, round_) == side]
         if not with_it:
             return
         witness = with_it[0]

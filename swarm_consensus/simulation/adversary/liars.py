@@ -224,8 +224,7 @@ class Equivocating(Liar):
         super().__init__(me, field_, random)
         rules = field_.rules[me]
         self._faces = tuple(
-            Robot(rules, field_.epochs, Disk(), 0, Random(random.getrandbits(64)))
-            for _ in range(2)
+            Robot(rules, field_.epochs, Disk(), 0, Random(random.getrandbits(64))) for _ in range(2)
         )
         shuffled = random.sample(field_.honest, len(field_.honest))
         cut = random.randint(1, max(1, len(shuffled) - 1))
@@ -262,9 +261,7 @@ class Equivocating(Liar):
                     elif isinstance(message, Piece) and message.index and self._withholds:
                         continue
                 sent += [
-                    (receiver, said)
-                    for receiver in receivers
-                    if receiver in self._listeners[face]
+                    (receiver, said) for receiver in receivers if receiver in self._listeners[face]
                 ]
         return sent
 
@@ -276,9 +273,7 @@ class EchoFlipping(Puppeteer):
         """Flip what there is to flip."""
         if not isinstance(message, Statement):
             return (message,)
-        flipped = frozenset(
-            robot for robot in range(self.robots) if self.random.random() < 0.5
-        )
+        flipped = frozenset(robot for robot in range(self.robots) if self.random.random() < 0.5)
         said = turned(message, flipped)
         return (
             replace(

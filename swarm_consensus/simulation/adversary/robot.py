@@ -93,9 +93,7 @@ class Robot:
         self._boot = boot
         self._random = random
         self.me = rules.me
-        self._others = tuple(
-            robot for robot in range(len(rules.robots)) if robot != rules.me
-        )
+        self._others = tuple(robot for robot in range(len(rules.robots)) if robot != rules.me)
         self.instances: dict[int, CommonSubset] = {}
         self._asked: dict[tuple[int, int], int] = {}
 

@@ -142,13 +142,7 @@ class Scripted(Style):
         return Flight(self._forged, liar, receiver, message)
 
     def vote(
-        self,
-        epoch: int,
-        senders: Iterable[int],
-        receiver: int,
-        kind: Kind,
-        round_: int,
-        side: int,
+        self, epoch: int, senders: Iterable[int], receiver: int, kind: Kind, round_: int, side: int
     ) -> Iterator[Flight]:
         """Give the votes of all liars and of some honest robots to one robot."""
         vote = (kind, round_, side, mask_of((self.target,)))
@@ -158,9 +152,7 @@ class Scripted(Style):
     def rest(self, epoch: int, receiver: int, round_: int) -> Iterator[Flight]:
         """Give one robot all that was said in a round, in random order."""
         found = [
-            word
-            for word in self._words[epoch]
-            if word[1] == receiver and word[2][1] == round_
+            word for word in self._words[epoch] if word[1] == receiver and word[2][1] == round_
         ]
         self.random.shuffle(found)
         for word in found:

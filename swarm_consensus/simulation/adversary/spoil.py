@@ -7,12 +7,7 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.protocols.agreement.messages import InstanceMessage
-from swarm_consensus.simulation.adversary.words import (
-    CODEC,
-    LOOSE,
-    LoosePiece,
-    LooseStatement,
-)
+from swarm_consensus.simulation.adversary.words import CODEC, LOOSE, LoosePiece, LooseStatement
 from swarm_consensus.transport.errors import MalformedError
 
 LONG = 300

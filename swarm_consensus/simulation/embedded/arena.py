@@ -160,9 +160,7 @@ def draw(
         return any(in_reach((x_m, y_m), place) for x_m, y_m, _ in drawn.values())
 
     for robot in robots:
-        x_m, y_m = _place(
-            random, empty, places, START_APART_M, START_FROM_WALL_M, with_the_others
-        )
+        x_m, y_m = _place(random, empty, places, START_APART_M, START_FROM_WALL_M, with_the_others)
         places.append((x_m, y_m))
         drawn[robot] = (x_m, y_m, random.uniform(-math.pi, math.pi))
     return Arena(empty.walls, tuple(things), drawn)

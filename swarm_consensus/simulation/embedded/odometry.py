@@ -25,9 +25,7 @@ class WheelOdometry:
 
     __slots__ = ('_at_s', '_left', '_right', 'speed_mps', 'turn_radps', 'x_m', 'y_m', 'yaw')
 
-    def __init__(
-        self, left_rad: float = 0.0, right_rad: float = 0.0, at_s: float = 0.0
-    ) -> None:
+    def __init__(self, left_rad: float = 0.0, right_rad: float = 0.0, at_s: float = 0.0) -> None:
         self._left, self._right, self._at_s = left_rad, right_rad, at_s
         self.x_m = self.y_m = self.yaw = 0.0
         self.speed_mps = self.turn_radps = 0.0

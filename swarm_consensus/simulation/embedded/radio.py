@@ -25,9 +25,7 @@ class ShadowedRadio:
     :param wall_m: as how many metres a wall counts.
     """
 
-    def __init__(
-        self, arena: Arena, range_m: float = RANGE_M, wall_m: float = WALL_METRES
-    ) -> None:
+    def __init__(self, arena: Arena, range_m: float = RANGE_M, wall_m: float = WALL_METRES) -> None:
         self._arena = arena
         self._range_m = range_m
         self._wall_m = wall_m

@@ -12,12 +12,7 @@ from statistics import median
 from swarm_consensus.event_log.book import Key
 from swarm_consensus.event_log.transfers import Outgoing
 from swarm_consensus.protocols.event_log.holders import holders
-from swarm_consensus.protocols.event_log.records import (
-    Append,
-    Channel,
-    NewRecord,
-    StreamSettings,
-)
+from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord, StreamSettings
 from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.raft import Role
 from swarm_consensus.protocols.values import value

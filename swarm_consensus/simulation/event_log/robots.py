@@ -21,11 +21,7 @@ from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.stream_events import (
-    StreamLetters,
-    StreamMessageReceived,
-    SwarmSeen,
-)
+from swarm_consensus.runtime.stream_events import StreamLetters, StreamMessageReceived, SwarmSeen
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World

@@ -107,9 +107,7 @@ class MovingCut:
 def evidence(robots: int, random: Random) -> list[Floats]:
     """Return what each robot believes."""
     scale = EVIDENCE / math.sqrt(robots)
-    return [
-        bounded([random.gauss(0.0, scale) for _ in range(LABELS)]) for _ in range(robots)
-    ]
+    return [bounded([random.gauss(0.0, scale) for _ in range(LABELS)]) for _ in range(robots)]
 
 
 def central(rows: list[Floats]) -> Floats:
@@ -167,12 +165,7 @@ def average(case: Case) -> Found:
 
 
 def _flow(
-    case: Case,
-    swarm: Averages,
-    moving: MovingCut,
-    step: int,
-    theory: float,
-    truth: Floats,
+    case: Case, swarm: Averages, moving: MovingCut, step: int, theory: float, truth: Floats
 ) -> int | None:
     """Go on from a step in numpy; returns the rounds until all are near, or None."""
     flows = Flows(swarm, SERVED)

@@ -22,9 +22,7 @@ class Relays:
     :ivar bytes: that each robot has sent, by the real codec, without headers of frames.
     """
 
-    def __init__(
-        self, graph: Graph, seed: int, faults: RadioFaults, *, hello_ticks: int
-    ) -> None:
+    def __init__(self, graph: Graph, seed: int, faults: RadioFaults, *, hello_ticks: int) -> None:
         random = Random(seed)
         self.names = tuple(f'r{n:04}' for n in range(len(graph)))
         self.radio: Radio[Hello | Items | Vector] = Radio(graph, faults, random)

@@ -39,11 +39,7 @@ class Durability(Invariant):
         """Hold that a quorum has the entry on disk when the first robot applies it."""
         if not first or robot.probe is None:
             return
-        holders = {
-            name
-            for name, other in self.facts.robots.items()
-            if other.holds(entry)
-        }
+        holders = {name for name, other in self.facts.robots.items() if other.holds(entry)}
         # It was committed by the rules of one of the two.
         membership = robot.probe.membership
         then = robot.probe.membership_at(entry.index)

@@ -33,9 +33,7 @@ class LogMatching(Invariant):
         if before < 0:
             self.broken(f'{robot.name} writes {persist.entries[0]} and has none before it')
         for entry in persist.entries:
-            known, known_before = self._known.setdefault(
-                (entry.index, entry.term), (entry, before)
-            )
+            known, known_before = self._known.setdefault((entry.index, entry.term), (entry, before))
             if known is not entry and known != entry:
                 self.broken(f'{robot.name} writes {entry}, another robot {known}')
             if known_before != before:

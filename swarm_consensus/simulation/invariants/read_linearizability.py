@@ -33,12 +33,7 @@ class ReadLinearizability(Invariant):
         self._begun[key] = len(self.facts.committed)
 
     def answered(
-        self,
-        key: int,
-        subject: str,
-        index: int,
-        decisions: Sequence[Decision],
-        history_from: int,
+        self, key: int, subject: str, index: int, decisions: Sequence[Decision], history_from: int
     ) -> None:
         """
         Hold that the answer is fresh where it must be, and shows the state at its index.
@@ -63,7 +58,6 @@ class ReadLinearizability(Invariant):
                 expected = expected[: len(seen)]
         if seen != expected:
             self.broken(f'read {key} of {subject!r} at {index} saw {seen} for {expected}')
-
 
     def ranged(self, key: int, name: str, index: int, seen: Register) -> None:
         """Hold that a read of a key is fresh, and shows the state at its index."""

@@ -25,9 +25,7 @@ def find_browser() -> str:
     named = os.environ.get(VARIABLE, '')
     found = shutil.which(named) if named else next(filter(None, map(shutil.which, NAMES)), None)
     if not found:
-        pytest.skip(
-            f'there is no {named or "Chromium"}: apt install chromium, or set {VARIABLE}'
-        )
+        pytest.skip(f'there is no {named or "Chromium"}: apt install chromium, or set {VARIABLE}')
     return found
 
 

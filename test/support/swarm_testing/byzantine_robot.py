@@ -84,8 +84,7 @@ class ByzantineNode(ConsensusNode):
             said = turned(message, range(len(self._others) + 1))
         if choice > 0.75:
             said = replace(
-                said,
-                echoes=tuple((proposer, digest(root)) for proposer, root in said.echoes),
+                said, echoes=tuple((proposer, digest(root)) for proposer, root in said.echoes)
             )
         return [MESSAGES.encode(said)]
 

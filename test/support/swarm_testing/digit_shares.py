@@ -25,9 +25,7 @@ RATE = 0.5
 # Five robots, each class at one of them.
 ALONE = tuple((first, first + 1) for first in range(0, 10, 2))
 # Twenty robots, each class at four of them.
-SHARED = tuple(
-    (first, (first + apart) % 10) for apart in (1, 3) for first in range(10)
-)
+SHARED = tuple((first, (first + apart) % 10) for apart in (1, 3) for first in range(10))
 MEAN = Rule()
 TRIMMED = Rule(RuleKind.TRIMMED_MEAN, 1)
 
@@ -49,9 +47,7 @@ class Digits:
         digits = load_digits()
         order = np.random.default_rng(seed).permutation(len(digits.target))
         inputs, labels = digits.data[order] / 16.0, digits.target[order]
-        return cls(
-            seed, inputs[HELD_OUT:], labels[HELD_OUT:], inputs[:HELD_OUT], labels[:HELD_OUT]
-        )
+        return cls(seed, inputs[HELD_OUT:], labels[HELD_OUT:], inputs[:HELD_OUT], labels[:HELD_OUT])
 
     def share(self, shares: Sequence[tuple[int, int]], robot: int) -> np.ndarray:
         """Return the places of a robot's own examples: its part of each of its classes."""

@@ -57,9 +57,11 @@ def kill_leader(swarm: RobotProcesses, probe: SwarmProbe, load: ProposalLoad) ->
     started = time.monotonic()
     known = max(load.acknowledged.values())
     load.run_until(
-        lambda: victim in probe.statuses
-        and probe.statuses[victim].has_quorum
-        and probe.statuses[victim].applied_index >= known
+        lambda: (
+            victim in probe.statuses
+            and probe.statuses[victim].has_quorum
+            and probe.statuses[victim].applied_index >= known
+        )
     )
     return Failover(leader, commit, time.monotonic() - started)
 

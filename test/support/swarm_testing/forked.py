@@ -82,9 +82,7 @@ class _Servers:
         self._lock = threading.Lock()
         self._server: ForkServer | None = None
 
-    def start(
-        self, command: Sequence[str], environment: Mapping[str, str]
-    ) -> ForkedChild | None:
+    def start(self, command: Sequence[str], environment: Mapping[str, str]) -> ForkedChild | None:
         """Start a program; None where the server took too long, as on a very busy machine."""
         with self._lock:
             if self._server is None:

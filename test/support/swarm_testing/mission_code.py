@@ -20,9 +20,7 @@ async def ten_steps(mission: Mission, goal: Any) -> object:
     mission.on_query('done', lambda _: done)
     for number in range(STEPS):
         step = {**goal, 'number': number}
-        done.append(
-            await mission.activity('step', step, delivery=Delivery.IDEMPOTENT, retry=SOON)
-        )
+        done.append(await mission.activity('step', step, delivery=Delivery.IDEMPOTENT, retry=SOON))
     return done
 
 

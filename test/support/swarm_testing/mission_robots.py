@@ -17,12 +17,7 @@ SUPPORT = Path(__file__).parents[1]
 CODE = 'swarm_testing.mission_code'
 # Of robots that are killed and replaced while somebody waits.
 PARAMETERS: Mapping[str, Any] = {
-    'missions': [
-        f'{CODE}:ten_steps',
-        f'again={CODE}:until_told',
-        f'{CODE}:decide',
-        f'{CODE}:work',
-    ],
+    'missions': [f'{CODE}:ten_steps', f'again={CODE}:until_told', f'{CODE}:decide', f'{CODE}:work'],
     'activities': [
         f'{CODE}:step',
         'ask=action:decide:swarm_consensus/action/Decide',

@@ -51,6 +51,7 @@ async def leaf(mission: Mission, number: Any) -> object:
 
 def code(robot: str) -> Registry:
     """Return the missions and activities of a robot."""
+
     def act(context: object, given: object) -> object:
         return given
 

@@ -79,9 +79,7 @@ class Rover:
             self.map.place(located.frame, located.placed)
             now_ns = round(time_s * SECOND)
             x, y, heading = located.pose.tolist()
-            pages = self.map.publish(
-                located.tracks, located.stamp_ns, now_ns, (x, y, 0.0, heading)
-            )
+            pages = self.map.publish(located.tracks, located.stamp_ns, now_ns, (x, y, 0.0, heading))
             self.told.update(pages)
 
     @property
@@ -115,9 +113,7 @@ class OdometryTeam:
     def restart(self, place: int, memory: Memory | None = None) -> None:
         """Start a robot again: its odometry begins anew."""
         old = self.robots[place]
-        self.robots[place] = Rover(
-            old.name, self.names, old.pose, place, old.boot + 1, memory
-        )
+        self.robots[place] = Rover(old.name, self.names, old.pose, place, old.boot + 1, memory)
 
     def go(self, seconds: float) -> None:
         """Let all drive, and tell each other once in a second."""

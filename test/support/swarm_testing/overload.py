@@ -148,9 +148,7 @@ class Overload:
         self._flood.wait_for_output(RUNNING)
         self._probe.turn(SETTLE_S)
 
-    def measure(
-        self, loaded: bool, proposals: int = PROPOSALS, kills: int = KILLS
-    ) -> Measured:
+    def measure(self, loaded: bool, proposals: int = PROPOSALS, kills: int = KILLS) -> Measured:
         """
         Measure elections and commits.
 
@@ -208,9 +206,11 @@ class Overload:
         probe.forget([victim])
         self._start(victim)
         probe.wait_for(
-            lambda: victim in probe.statuses
-            and probe.statuses[victim].has_quorum
-            and probe.statuses[victim].leader in self._voters
+            lambda: (
+                victim in probe.statuses
+                and probe.statuses[victim].has_quorum
+                and probe.statuses[victim].leader in self._voters
+            )
         )
         # Until the load is on it again.
         probe.turn(SETTLE_S / 2)

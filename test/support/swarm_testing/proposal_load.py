@@ -88,11 +88,7 @@ class ProposalLoad:
     def _ask(self, user: str, robot: str) -> None:
         number = str(self._next[user])
         future = self._probe.propose(
-            robot,
-            f'load/{user}',
-            number,
-            request_id=f'{user}/{number}',
-            timeout=REQUEST_S,
+            robot, f'load/{user}', number, request_id=f'{user}/{number}', timeout=REQUEST_S
         )
         self._asked[user] = _Asked(future, robot, time.monotonic() + ANSWER_S)
 

@@ -13,10 +13,7 @@ from swarm_testing.processes import Process, ProcessGroup
 SWARM = 'test_swarm'
 LABELS = ('cat', 'dog', 'fox')
 # The subjects that the tests decide on; further parameters may change or add some.
-SUBJECTS: Mapping[str, Any] = {
-    'subjects': ['animal'],
-    'subject.animal.labels': list(LABELS),
-}
+SUBJECTS: Mapping[str, Any] = {'subjects': ['animal'], 'subject.animal.labels': list(LABELS)}
 # A leader stays in office on cores that many share, so that a test may ask who leads, and go by it.
 STEADY: Mapping[str, Any] = {
     'election_ticks': 100,

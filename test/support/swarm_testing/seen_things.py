@@ -170,6 +170,5 @@ def misplaced(view: CameraView, turn: np.ndarray, shift: np.ndarray) -> CameraVi
     small = np.eye(3) + np.array([[0, -z, y], [z, 0, -x], [-y, x, 0]])
     left, _, right = np.linalg.svd(small)
     return replace(
-        view,
-        pose=Transform(left @ right @ view.pose.rotation, view.pose.translation + shift),
+        view, pose=Transform(left @ right @ view.pose.rotation, view.pose.translation + shift)
     )

@@ -78,10 +78,7 @@ def contents(probe: SwarmProbe, robot: str) -> Contents:
 
 def _standing(items: Sequence[Any]) -> Contents:
     return {
-        (item.key, item.kind): (
-            tuple(value.data.tobytes() for value in item.values),
-            item.count,
-        )
+        (item.key, item.kind): (tuple(value.data.tobytes() for value in item.values), item.count)
         for item in items
     }
 

@@ -29,9 +29,7 @@ NO_QUORUM = Decision.STATUS_NO_QUORUM
 REQUEST_S = 60.0
 
 LATCHED = QoSProfile(
-    depth=1000,
-    reliability=ReliabilityPolicy.RELIABLE,
-    durability=DurabilityPolicy.TRANSIENT_LOCAL,
+    depth=1000, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 FRAMES = QoSProfile(depth=1000, reliability=ReliabilityPolicy.BEST_EFFORT)
 
@@ -250,9 +248,7 @@ class SwarmProbe(NodeProbe):
     ) -> dict[str, Any]:
         """Wait until robots have published a decision on a subject; returns the newest of each."""
         wanted = list(self.robots if robots is None else robots)
-        self.wait_for(
-            lambda: all(self.published(robot, subject, status) for robot in wanted)
-        )
+        self.wait_for(lambda: all(self.published(robot, subject, status) for robot in wanted))
         return {robot: self.published(robot, subject, status)[-1] for robot in wanted}
 
     # -- asking -----------------------------------------------------------------------------------

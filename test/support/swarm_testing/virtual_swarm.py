@@ -284,9 +284,9 @@ class Swarm:
         """The answer to a Decide."""
         return self._answer(key, DecideResponse)
 
-    def _answer(self, key: int, kind: type[ProposeResponse] | type[DecideResponse]) -> (
-        Decision | None
-    ):
+    def _answer(
+        self, key: int, kind: type[ProposeResponse] | type[DecideResponse]
+    ) -> Decision | None:
         answers = [o.decision for _, _, o in self.told if isinstance(o, kind) and o.key == key]
         assert len(answers) <= 1, f'request {key} was answered {len(answers)} times'
         return answers[0] if answers else None

@@ -56,9 +56,7 @@ def test_on_new_answers_it_does_better_than_none_and_than_a_confusion_matrix(nam
         truth = rng.integers(len(model), size=50)
         shares = answers(model, truth, rng)
         fitted = fit(shares, truth).log_likelihood(held_out)
-        losses.append(
-            (loss(fitted, new), loss(confusion_matrix(shares, truth, held_out), new))
-        )
+        losses.append((loss(fitted, new), loss(confusion_matrix(shares, truth, held_out), new)))
     ours, matrix = np.mean(losses, axis=0)
     assert ours < loss(UNCALIBRATED.log_likelihood(held_out), new) - 0.03
     assert ours < matrix

@@ -194,9 +194,7 @@ def test_check_says_what_a_detector_is_and_sees(
     good.write_text('swarm: team\nrobots: [a, b]\n' + finding)
     found = np.array([[(8, 16, 24, 24, 0.9, 1)]], np.float32)
     properties = {'names': "{0: 'ball', 1: 'cone'}", 'end2end': 'True'}
-    answering_model(
-        good.parent / 'things.onnx', [1, 3, 32, 32], {'output0': found}, properties
-    )
+    answering_model(good.parent / 'things.onnx', [1, 3, 32, 32], {'output0': found}, properties)
     picture = good.parent / 'street.png'
     Image.new('RGB', (64, 32)).save(picture)
     assert main(['check', str(good), '--picture', str(picture)]) == 0

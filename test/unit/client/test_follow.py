@@ -40,9 +40,7 @@ def follower(told: list[Thing], past: bool = False) -> Follower[Thing]:
 
 
 @pytest.mark.parametrize('past', [False, True])
-def test_what_was_missed_is_read_and_told_once(
-    past: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_was_missed_is_read_and_told_once(past: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     """A robot that does not answer is asked again, and what it tells late is no news."""
     for name in ('SETTLE_S', 'RETRY_S', 'LOOK_PERIOD_S'):
         monkeypatch.setattr(follow, name, 0.01)
@@ -85,9 +83,7 @@ def test_what_was_missed_is_read_and_told_once(
     ]  # fmt: skip
 
 
-REPORT = MissionReport(
-    'm', 'code', MissionStatus.RUNNING, 1, 'r1', '', False, None, '', '', (), 5
-)
+REPORT = MissionReport('m', 'code', MissionStatus.RUNNING, 1, 'r1', '', False, None, '', '', (), 5)
 
 
 @pytest.mark.parametrize(

@@ -49,8 +49,13 @@ class Robot:
         revision = 1 + sum(each.subject == subject for each in self.made)
         index = len(self.made) + 1 if level is Level.COMMITTED else 0
         made = replace(
-            MADE, subject=subject, revision=revision, level=level, index=index,
-            choice=f'{subject} {revision}', stamp_ns=self.time_ns,
+            MADE,
+            subject=subject,
+            revision=revision,
+            level=level,
+            index=index,
+            choice=f'{subject} {revision}',
+            stamp_ns=self.time_ns,
         )
         self.made.append(made)
         return made
@@ -65,7 +70,11 @@ class Robot:
         return self._answer(subject, [d for d in self.made if d.subject == subject][-1:])
 
     def read_log(
-        self, from_index: int = 1, count_max: int = 1000, *, linearizable: bool = True,
+        self,
+        from_index: int = 1,
+        count_max: int = 1000,
+        *,
+        linearizable: bool = True,
         timeout: float = 2.0,
     ) -> Future:
         if not self.there:
@@ -100,7 +109,9 @@ def test_the_decision_in_force_of_each_subject_and_what_follows(level: Level) ->
     watch = InForce(robot, '')
     assert sorted(told(watch, list(robot.made))) == ['sign/1 3', 'sign/2 2']
     assert told(watch, [robot.decide('sign/1', level) for _ in range(3)]) == [
-        'sign/1 4', 'sign/1 5', 'sign/1 6'
+        'sign/1 4',
+        'sign/1 5',
+        'sign/1 6',
     ]
 
 

@@ -113,9 +113,7 @@ def test_answers_come_through_whole() -> None:
     """From the runtime's values over the messages to the client's."""
     response = KeyValue.Response()
     result = Result(ResultStatus.CONFLICT, 9, 2, 8, 7, 1500)
-    convert.fill_key_value_response(
-        response, KeyValueResponse(1, Status.REFUSED, 'no', result)
-    )
+    convert.fill_key_value_response(response, KeyValueResponse(1, Status.REFUSED, 'no', result))
     change = key_change_from(response)
     assert (change.status, change.reason) == (Status.REFUSED, 'no')
     assert change.result is ResultStatus.CONFLICT
@@ -178,10 +176,7 @@ def test_what_was_lost_on_the_way_is_told_once() -> None:
 
 def test_one_who_comes_late_is_told_what_is_missing() -> None:
     """But only of what was wanted."""
-    assert taken(KeyEventFilter(''), message(5, 9), message(6, 10)) == [
-        (COMPACTED, 10),
-        (PUT, 10),
-    ]
+    assert taken(KeyEventFilter(''), message(5, 9), message(6, 10)) == [(COMPACTED, 10), (PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(5, 9), message(6, 10)) == [(PUT, 10)]
     assert taken(KeyEventFilter('', 10), message(6, 10)) == [(COMPACTED, 11)]
 

@@ -95,9 +95,7 @@ def rests(monkeypatch: pytest.MonkeyPatch) -> list[float]:
 
 
 @pytest.mark.parametrize('count', [1, 50])
-def test_who_waits_is_resumed_seldom(
-    home: Home, kind: str, rests: list[float], count: int
-) -> None:
+def test_who_waits_is_resumed_seldom(home: Home, kind: str, rests: list[float], count: int) -> None:
     futures = [home.future() for _ in range(count)]
     waits = [Counted(future) for future in futures]
     answers: list[object] = []
@@ -197,4 +195,3 @@ def test_calls_and_watches_of_a_client_are_awaited_so(home: Home, kind: str) -> 
     assert max(asked.resumed, watched.resumed) < RESUMED_MAX
     if kind == 'ours' or RCLPY_PARKS:
         assert asked.resumed == watched.resumed == 1
-

@@ -12,14 +12,7 @@ from swarm_testing.patience import WAIT_S
 
 pytest.importorskip('rclpy', reason='orders are messages of ROS')
 
-from swarm_consensus.client import (
-    AssignedTask,
-    KeyRange,
-    ReportKind,
-    Status,
-    TaskEnd,
-    task_worker,
-)
+from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, TaskEnd, task_worker
 from swarm_consensus.client.loops import AsyncioLoop
 from swarm_consensus.client.task_worker import ReportAnswer, TaskWorker
 from swarm_consensus.msg import Task, TaskOrder, WorkerState

@@ -144,9 +144,7 @@ def test_a_callback_keeps_its_kind_and_gets_what_is_wanted() -> None:
     assert seen == [2, 2]
 
 
-def test_a_value_that_comes_as_one_begins_to_wait_is_taken(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_value_that_comes_as_one_begins_to_wait_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     """In a MultiThreadedExecutor another thread may hand it in just then."""
     stream: Stream[int] = Stream(lambda: None, newest_only=False)
     make = watches.PollingFuture

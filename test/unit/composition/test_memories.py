@@ -28,10 +28,7 @@ def test_rules_are_parameters_of_the_node() -> None:
             HEAD.replace('memory: true', 'weight: 2') + '  note: {shared: false}\n',
             'swarm.yaml:5: memories: have no effect without',
         ),
-        (
-            HEAD + '  note: {shared_with: [Scout]}\n',
-            'no robot "Scout"; did you mean "scout"',
-        ),
+        (HEAD + '  note: {shared_with: [Scout]}\n', 'no robot "Scout"; did you mean "scout"'),
     ],
 )
 def test_rules_that_would_not_do_what_is_meant_are_refused(text: str, problem: str) -> None:

@@ -37,10 +37,7 @@ def with_policy(policy: str) -> str:
 
 CASES = {
     # -- not a swarm.yaml at all -------------------------------------------------------------
-    'empty': (
-        '',
-        'swarm.yaml: is empty; it must say at least `swarm`, `robots` and `subjects`',
-    ),
+    'empty': ('', 'swarm.yaml: is empty; it must say at least `swarm`, `robots` and `subjects`'),
     'only comments': (
         '# nothing\n---\n',
         'swarm.yaml: is empty; it must say at least `swarm`, `robots` and `subjects`',
@@ -80,10 +77,7 @@ CASES = {
         'swarm.yaml:1: character #x0007 is not allowed in YAML; delete it, or save the file as '
         'plain text',
     ),
-    'unknown alias': (
-        'swarm: *team\n',
-        "swarm.yaml:1: not YAML: found undefined alias 'team'",
-    ),
+    'unknown alias': ('swarm: *team\n', "swarm.yaml:1: not YAML: found undefined alias 'team'"),
     'quotes of a word processor': (
         GOOD.replace('stop', '\u201cstop\u201d'),
         'swarm.yaml:4: \u201cstop\u201d has curly quotes, which are letters to YAML; write "stop"',
@@ -626,7 +620,7 @@ CASES = {
     'unknown assumption': (
         with_section('consensus: {agreed_faults: byzantin}\n'),
         "swarm.yaml:5: consensus.agreed_faults is 'byzantin', but must be one of 'auto', "
-        '\'byzantine\', \'crash\'; did you mean "byzantine"? What faulty robots may do at '
+        "'byzantine', 'crash'; did you mean \"byzantine\"? What faulty robots may do at "
         'level `agreed`: anything (`byzantine`, needs n >= 3f + 1 robots for f faulty ones) or '
         'only stop (`crash`, n >= 2f + 1). `auto`: `byzantine` with keys, `crash` without. Must be '
         'equal at all robots, like all `agreed_...`.',

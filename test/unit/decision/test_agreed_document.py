@@ -29,9 +29,7 @@ def blocks(repository: Path, language: str) -> list[str]:
 
 
 @pytest.fixture
-def example(
-    repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> Iterator[None]:
+def example(repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     (tmp_path / 'team_rules').mkdir()
     (tmp_path / 'team_rules' / 'meeting.py').write_text(*blocks(repository, 'python'))
     monkeypatch.syspath_prepend(tmp_path)

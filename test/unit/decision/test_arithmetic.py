@@ -10,14 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
-from swarm_consensus.decision.arithmetic import (
-    exp,
-    mean,
-    median,
-    normalise,
-    scaled,
-    trimmed_mean,
-)
+from swarm_consensus.decision.arithmetic import exp, mean, median, normalise, scaled, trimmed_mean
 
 finite = st.floats(allow_nan=False, allow_infinity=False)
 some = st.lists(finite, min_size=1, max_size=9).map(sorted)

@@ -157,10 +157,7 @@ RETURNS = 'a rule returns None, (choice, confidence) or (choice, confidence, val
         ("return 'fox', float('nan')", 'returned a confidence of nan; it must be from 0 to 1'),
         ("return 'fox', float('inf')", 'returned a confidence of inf; it must be from 0 to 1'),
         ("return 'fox', 1.0, 'text'", 'returned a value that is a str; it must be bytes'),
-        (
-            "return 'fox', 1.0, bytes(32_769)",
-            'returned a value of 32769 bytes; at most 32768',
-        ),
+        ("return 'fox', 1.0, bytes(32_769)", 'returned a value of 32769 bytes; at most 32768'),
         ('yield 1', f'returned a generator; {RETURNS}'),
     ],
 )
@@ -228,11 +225,7 @@ def source(tmp_path: Path, text: str) -> None:
         ('user_broken:rule', 'def rule(a, b, c): pass', 'must take two arguments'),
         ('user_broken:rule', 'async def rule(a, b): pass', 'is a coroutine function'),
         ('user_broken:rule', 'import no_such_thing', "imports 'no_such_thing', which this robot"),
-        (
-            'user_broken:rule',
-            'raise OSError("disk")',
-            'user_broken failed: OSError: disk',
-        ),
+        ('user_broken:rule', 'raise OSError("disk")', 'user_broken failed: OSError: disk'),
         ('user_broken:rule', 'raise SystemExit', 'importing user_broken failed: SystemExit'),
         ('user_broken:rule', 'def rule(', 'importing user_broken failed: SyntaxError'),
         ('user-broken:rule', '', 'which cannot name a function; write package.module:function'),

@@ -487,10 +487,7 @@ def test_an_undecided_epoch_leaves_what_is_in_force() -> None:
     policy = replace(SIGNS, revise=True)
     first = settle(policy, [CAT, CAT, CAT])
     second = settle(policy, [DOG, None, None], before=first)
-    assert (second.status, second.reason) == (
-        Status.UNDECIDED,
-        '1 robot has spoken, 3 must',
-    )
+    assert (second.status, second.reason) == (Status.UNDECIDED, '1 robot has spoken, 3 must')
     assert in_force('animal/7', second) == in_force('animal/7', first)
 
 

@@ -9,11 +9,7 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.protocols import sessions as sessions_module
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.sessions import (
-    Admission,
-    Sessions,
-    parse_request_id,
-)
+from swarm_consensus.protocols.sessions import Admission, Sessions, parse_request_id
 
 
 class Log:

@@ -90,9 +90,7 @@ def test_appends_are_answered_when_they_can_be_read(streams: Streams) -> None:
     assert (reports['notes'].end, reports['notes'].size_bytes > 0) == (2, True)
 
 
-def test_what_waits_is_written_together(
-    streams: Streams, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_what_waits_is_written_together(streams: Streams, monkeypatch: pytest.MonkeyPatch) -> None:
     written: list[int] = []
     append = worker.Stream.append
 

@@ -239,5 +239,3 @@ def test_long_conversations_and_results_fit_into_an_activity() -> None:
 )
 def test_colours_have_names(colour: tuple[float, float, float], name: str) -> None:
     assert agent_team.named(*colour) == name
-
-

@@ -185,10 +185,7 @@ def test_parameters_that_are_worse_by_more_than_the_margin_are_refused(tmp_path,
 def test_what_is_in_use_is_the_measure_and_gives_what_a_file_leaves_out(tmp_path, held_out):
     path = save_model(
         tmp_path / 'two.onnx',
-        [
-            helper.make_node('MatMul', ['x', 'w'], ['h']),
-            helper.make_node('Add', ['h', 'b'], ['y']),
-        ],
+        [helper.make_node('MatMul', ['x', 'w'], ['h']), helper.make_node('Add', ['h', 'b'], ['y'])],
         [value('x', [1, 6])],
         [value('y', [1, 3])],
         [

@@ -14,11 +14,7 @@ from swarm_testing.onnx_models import answering_model, save_model, value
 
 from swarm_consensus.inference.detection.boxes import grid_of, suppress
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
-from swarm_consensus.inference.errors import (
-    InvalidOutputError,
-    ModelError,
-    NonFiniteOutputError,
-)
+from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, spec_from
 
@@ -244,10 +240,7 @@ def test_labels_come_from_the_file_of_the_model(tmp_path):
 
 @pytest.mark.parametrize(
     ('kind', 'dtype'),
-    [
-        (TensorProto.FLOAT16, np.float16),
-        (TensorProto.UINT8, np.float32),
-    ],
+    [(TensorProto.FLOAT16, np.float16), (TensorProto.UINT8, np.float32)],
     ids=['half precision', 'pixels as bytes'],
 )
 def test_other_types_of_numbers(tmp_path, kind, dtype):
@@ -270,7 +263,7 @@ def test_one_picture_of_a_fixed_batch_is_used(tmp_path):
 @pytest.mark.parametrize('answers', [yolov8, end_to_end], ids=lambda answers: answers.__name__)
 def test_masks_and_joints_behind_the_boxes_are_left_alone(tmp_path, answers):
     """The file of the model says that they are there."""
-    (name, table), = answers().items()
+    ((name, table),) = answers().items()
     across = table.shape[0] < table.shape[1]
     more = np.full((32, table.shape[1]) if across else (len(table), 32), 9.0)
     longer = {name: np.concatenate([table, more], axis=0 if across else 1)}

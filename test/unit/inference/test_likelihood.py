@@ -115,9 +115,7 @@ def test_scores_become_the_likelihood_of_each_label_alone(seed):
     got = LikelihoodRule(OutputKind.SCORES, prior=prior).apply(scores)
     assert np.allclose(np.exp(got), np.array(ratios) / sum(ratios), atol=1e-5)
     # Without a prior, one label and no other: every combination but these is ruled out.
-    alone = [
-        math.prod(s if k == j else 1 - s for j, s in enumerate(scores)) for k in range(count)
-    ]
+    alone = [math.prod(s if k == j else 1 - s for j, s in enumerate(scores)) for k in range(count)]
     got = LikelihoodRule(OutputKind.SCORES).apply(scores)
     assert np.allclose(np.exp(got), np.array(alone) / sum(alone), atol=1e-5)
 

@@ -345,8 +345,7 @@ def scan_twin(spec: Spec, ranges: list[float], low: float, high: float, count: i
     sensor_high, high = high, spec.scan_range_max or high
     fill = {ScanFill.RANGE_MAX: high, ScanFill.RANGE_MIN: low, ScanFill.ZERO: 0.0}[spec.scan_nan]
     clean = [
-        min(max(r, low), high) if math.isinf(r) or low <= r <= sensor_high else fill
-        for r in ranges
+        min(max(r, low), high) if math.isinf(r) or low <= r <= sensor_high else fill for r in ranges
     ]
     result = []
     for i in range(count):

@@ -90,13 +90,7 @@ def paths(panel: dict[str, Any]) -> list[str]:
 
 
 def check_layout(layout: dict[str, Any], swarm: Swarm) -> None:
-    assert set(layout) == {
-        'configById',
-        'globalVariables',
-        'userNodes',
-        'playbackConfig',
-        'layout',
-    }
+    assert set(layout) == {'configById', 'globalVariables', 'userNodes', 'playbackConfig', 'layout'}
     panels, variables = layout['configById'], layout['globalVariables']
     on_screen = leaves(layout['layout'])
     assert sorted(on_screen) == sorted(panels) and len(set(on_screen)) == len(on_screen)

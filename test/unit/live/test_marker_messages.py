@@ -22,9 +22,7 @@ def marker(layer: str, shape: Shape = Shape.CUBE, **more: Any) -> Marker:
 
 
 def test_each_array_takes_away_what_was_and_tells_all_apart() -> None:
-    array = marker_array(
-        [marker('robots'), marker('robots'), marker('links')], 'arena', STAMP
-    )
+    array = marker_array([marker('robots'), marker('robots'), marker('links')], 'arena', STAMP)
     wipe, *drawn = array.markers
     assert wipe.action == MarkerMessage.DELETEALL and wipe.ns == ''
     assert [(each.ns, each.id) for each in drawn] == [('robots', 0), ('robots', 1), ('links', 0)]

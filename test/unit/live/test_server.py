@@ -106,8 +106,9 @@ def test_the_page_and_all_that_it_needs_is_served_and_nothing_from_elsewhere() -
         for path in ('/', *(f'/page/{each.name}' for each in PAGE.iterdir())):
             async with client.get(path) as response:
                 assert response.status == 200, path
-                assert response.headers['Content-Security-Policy'] == (
-                    HEADERS['Content-Security-Policy']
+                assert (
+                    response.headers['Content-Security-Policy']
+                    == (HEADERS['Content-Security-Policy'])
                 )
                 text = await response.text()
                 links = text.replace('http://www.w3.org/2000/svg', '')
@@ -126,8 +127,8 @@ def test_the_script_of_plotly_is_served_from_its_package_and_kept_by_browsers() 
     async def question(client: TestClient, _: MadeUp) -> None:
         async with client.get('/plotly.js') as response:
             assert (response.status, await response.read()) == (200, path.read_bytes())
-            assert response.headers['Content-Security-Policy'] == (
-                HEADERS['Content-Security-Policy']
+            assert (
+                response.headers['Content-Security-Policy'] == (HEADERS['Content-Security-Policy'])
             )
             assert response.headers['X-Content-Type-Options'] == 'nosniff'
             assert response.headers['Cache-Control'] == 'no-cache'
@@ -140,9 +141,7 @@ def test_the_script_of_plotly_is_served_from_its_package_and_kept_by_browsers() 
     talk(question)
 
 
-def test_where_plotly_is_not_installed_the_page_is_told_so(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_where_plotly_is_not_installed_the_page_is_told_so(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server, 'find_spec', lambda _: None)
 
     async def question(client: TestClient, _: MadeUp) -> None:
@@ -225,9 +224,7 @@ def test_other_sites_and_other_names_are_refused() -> None:
     talk(question)
 
 
-@pytest.mark.parametrize(
-    'path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer']
-)
+@pytest.mark.parametrize('path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer'])
 @pytest.mark.parametrize(
     ('token', 'headers', 'status'),
     [

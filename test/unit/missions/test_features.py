@@ -271,9 +271,7 @@ def test_what_was_done_is_undone_in_reverse_on_failure(crash: bool) -> None:
 
 
 @both
-def test_what_was_done_is_undone_on_cancellation_and_nothing_when_it_completes(
-    crash: bool,
-) -> None:
+def test_what_was_done_is_undone_on_cancellation_and_nothing_when_it_completes(crash: bool) -> None:
     async def saga(mission: Mission, wait: Any) -> None:
         await mission.activity('do', 1)
 

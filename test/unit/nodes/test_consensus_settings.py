@@ -12,12 +12,7 @@ from swarm_consensus.composition.subject_parameters import SUBJECT_PARAMETERS
 from swarm_consensus.decision.entry_point import load_rule
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.types import Level
-from swarm_consensus.nodes.consensus_settings import (
-    check_coin,
-    config_from,
-    keys_from,
-    policy_from,
-)
+from swarm_consensus.nodes.consensus_settings import check_coin, config_from, keys_from, policy_from
 from swarm_consensus.runtime.config import MILLISECOND, RuntimeConfig
 from swarm_consensus.runtime.task_settings import TaskSettings
 from swarm_consensus.transport.dealing import deal
@@ -104,11 +99,7 @@ def test_as_many_faults_as_the_swarm_bears(
     robots: int, kind: str, most: int, has_keys: bool, borne: tuple[bool, int]
 ) -> None:
     made = config(
-        robots,
-        policies=(AGREED,),
-        has_keys=has_keys,
-        agreed_faults=kind,
-        agreed_faults_max=most,
+        robots, policies=(AGREED,), has_keys=has_keys, agreed_faults=kind, agreed_faults_max=most
     )
     assert (made.agreed_lies, made.agreed_faults) == borne
 
@@ -179,9 +170,7 @@ def test_settings_of_the_level_agreed_reach_the_runtime() -> None:
         ({'agreed_resend_ns': 0}, 'must be above 0'),
     ],
 )
-def test_runtime_refuses_what_contradicts_itself(
-    changes: dict[str, object], message: str
-) -> None:
+def test_runtime_refuses_what_contradicts_itself(changes: dict[str, object], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         RuntimeConfig('team', 'a', ('a', 'b', 'c'), (), **changes)  # type: ignore[arg-type]
 

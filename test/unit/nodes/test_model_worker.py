@@ -13,11 +13,7 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.parameter import Value
-from swarm_consensus.inference.parameter_file import (
-    arrays_from_bytes,
-    arrays_to_bytes,
-    read_arrays,
-)
+from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes, read_arrays
 from swarm_consensus.nodes.consensus_settings import models_from, trials_from
 from swarm_consensus.nodes.model_worker import ModelWorker, SharedModel
 from swarm_consensus.protocols.model_exchange.blobs import Blob, chunks_of, cut, join

@@ -16,9 +16,7 @@ from swarm_consensus.runtime.task_events import TaskEnded, TaskRenewal, TaskStop
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import ReportTask
 
-TASK = Task(
-    't', 1.5, -2.0, 3.0, 6.0, 2.5, 0.5, ('fly', 'lift'), 2, 0, 1_500, 60_001, 'g', 4
-)
+TASK = Task('t', 1.5, -2.0, 3.0, 6.0, 2.5, 0.5, ('fly', 'lift'), 2, 0, 1_500, 60_001, 'g', 4)
 
 
 def request(**changes) -> AddTaskService.Request:

@@ -18,7 +18,5 @@ def test_a_frame_costs_its_serialized_message_and_what_goes_around_it() -> None:
                 for signature in (b'', bytes(64)):
                     header = FrameHeader(1, 1, 7, sender, to, 1, 2, 3)
                     real = len(frame_to_serialized(header, bytes(size), signature)) + AROUND
-                    cost = wire_bytes(
-                        len(sender.encode()), len(to.encode()), size, len(signature)
-                    )
+                    cost = wire_bytes(len(sender.encode()), len(to.encode()), size, len(signature))
                     assert real <= cost <= real + PADDING_MAX

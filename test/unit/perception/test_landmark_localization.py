@@ -41,9 +41,7 @@ def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> Non
     for robot in team.robots:
         objects = robot.map.objects()
         assert objects is not None
-        apart = np.linalg.norm(
-            way.apply(objects.positions[:, :2])[:, None] - team.things, axis=2
-        )
+        apart = np.linalg.norm(way.apply(objects.positions[:, :2])[:, None] - team.things, axis=2)
         assert len(objects) >= 15 and apart.min(axis=1).max() < 0.5
         assert [each.id for each in objects.identities] == [
             each.id for each in team.robots[0].map.objects().identities

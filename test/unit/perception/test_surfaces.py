@@ -23,12 +23,7 @@ def test_depth_is_read_in_metres(encoding, kind, unit, padding, big):
     items = np.full((4, 6), 2 * unit, ('>' if big else '<') + kind)
     data = b''.join(row.tobytes() + b'\xee' * padding for row in items)
     picture = view_depth(
-        data,
-        encoding=encoding,
-        height=4,
-        width=6,
-        step=items[0].nbytes + padding,
-        is_bigendian=big,
+        data, encoding=encoding, height=4, width=6, step=items[0].nbytes + padding, is_bigendian=big
     )
     assert picture.items.shape == (4, 6)
     assert depth_in(picture, WHOLE) == pytest.approx(2.0)

@@ -10,15 +10,7 @@ from numpy.typing import NDArray
 import pytest
 from scipy.stats import chi2
 from swarm_testing.seeds import seeds
-from swarm_testing.things import (
-    LABELS,
-    SECOND,
-    NearestNeighbour,
-    Scene,
-    Sensing,
-    best_pairs,
-    gospa,
-)
+from swarm_testing.things import LABELS, SECOND, NearestNeighbour, Scene, Sensing, best_pairs, gospa
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.motion import Motion

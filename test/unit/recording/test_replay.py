@@ -158,9 +158,7 @@ def config_of(name: str) -> RuntimeConfig:
 @pytest.fixture
 def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     """A run in which the leader is killed, and comes back."""
-    found = Studio(
-        tmp_path, monkeypatch, seed=7, faults=Faults(loss=0.1, duplication=0.05)
-    )
+    found = Studio(tmp_path, monkeypatch, seed=7, faults=Faults(loss=0.1, duplication=0.05))
     swarm = found.swarm
     leader = swarm.elect()
     for robot in swarm.robots:
@@ -484,11 +482,7 @@ def test_a_damaged_recording_is_never_taken_for_another_run(studio: Studio) -> N
 
 
 @pytest.mark.parametrize(
-    ('content', 'why'),
-    [
-        (b'', 'no recording'),
-        (b'no recording at all', 'no recording'),
-    ],
+    ('content', 'why'), [(b'', 'no recording'), (b'no recording at all', 'no recording')]
 )
 def test_what_is_no_recording_is_said(tmp_path: Path, content: bytes, why: str) -> None:
     path = tmp_path / 'x.mcap'

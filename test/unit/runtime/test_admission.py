@@ -187,9 +187,7 @@ def test_a_robot_that_the_files_of_others_do_not_name_is_told_so_by_all() -> Non
 
 def test_a_robot_finds_by_the_silence_of_others_that_their_files_do_not_name_it() -> None:
     """Where they may not tell it, because one of them keeps to an earlier format."""
-    swarm = Swarm(
-        3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}}
-    )
+    swarm = Swarm(3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     (said,) = warnings(swarm, 'r3')
     assert said == (

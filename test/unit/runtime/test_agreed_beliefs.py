@@ -123,9 +123,7 @@ def test_an_answer_of_low_confidence_gives_way_to_evidence_that_meets_the_policy
 
 def test_what_the_evidence_said_a_while_ago_is_not_proposed_any_more() -> None:
     """It was too old when its turn came, and what is seen later says nothing of the kind."""
-    swarm = AgreedSwarm(
-        4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND}
-    )
+    swarm = AgreedSwarm(4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND})
     for beliefs, wait in [(UNSURE, 0.1)] * 14 + [(SURE_OF_DOG, 1.0), (UNSURE, 1.0)]:
         for robot in swarm.robots:
             swarm.believe(robot, *beliefs)
@@ -150,9 +148,10 @@ def test_where_it_gives_up_it_says_why_nothing_was_decided() -> None:
 def test_one_liar_that_calls_it_late_ends_nothing_before_the_deadline() -> None:
     """f + 1 ballots must say that the deadline has passed; here only r1 has begun early."""
     swarm = AgreedSwarm(4, subject={'confidence': 0.999, 'deadline_ns': 2 * SECOND})
-    swarm.reconfigure('r1', policies=tuple(
-        replace(each, deadline_ns=50 * MILLISECOND) for each in _policies_of(swarm)
-    ))
+    swarm.reconfigure(
+        'r1',
+        policies=tuple(replace(each, deadline_ns=50 * MILLISECOND) for each in _policies_of(swarm)),
+    )
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(0.5)

@@ -195,9 +195,7 @@ def test_proposals_beyond_the_budget_are_refused_and_nothing_is_sent_twice() -> 
     for step in range(200):
         for robot in swarm.robots:
             value = random.randbytes(400)
-            keys.append(
-                swarm.propose(robot, str(step), f'load/{robot}', value=value, timeout=3.0)
-            )
+            keys.append(swarm.propose(robot, str(step), f'load/{robot}', value=value, timeout=3.0))
         swarm.run(0.05)
     swarm.run(5)
     ends = Counter(swarm.proposed(key).status for key in keys)

@@ -17,10 +17,7 @@ SUPERSEDING = [
     (raft.Heartbeat(5, 'r1', 6, 3), raft.Heartbeat(5, 'r1', 7, 4)),
     (raft.HeartbeatReply(5, 'r1', 3, 6), raft.HeartbeatReply(6, 'r1', 1, 6)),
     (raft.AppendReply(5, 'r1', False, 6), raft.AppendReply(5, 'r1', False, 9)),
-    (
-        raft.AppendEntries(5, 'r1', 7, 4, (), 6),
-        raft.AppendEntries(5, 'r1', 7, 4, (ENTRY,), 7),
-    ),
+    (raft.AppendEntries(5, 'r1', 7, 4, (), 6), raft.AppendEntries(5, 'r1', 7, 4, (ENTRY,), 7)),
     (raft.ReadRequest('r1', 1), raft.ReadRequest('r1', 2)),
     (raft.ReadReply('r1', 1, 6), raft.ReadReply('r1', 2, 7)),
     (raft.VoteRequest(5, 'r1', 7, 4, True), raft.VoteRequest(6, 'r1', 7, 4, True)),
@@ -33,10 +30,7 @@ BOTH = [
     (raft.Heartbeat(5, 'r1', 6, 3), raft.Heartbeat(5, 'r1', 7, 0)),
     (raft.AppendReply(5, 'r1', True, 6), raft.AppendReply(5, 'r1', True, 9)),
     (raft.AppendReply(5, 'r1', False, 6), raft.AppendReply(5, 'r1', True, 9)),
-    (
-        raft.AppendEntries(5, 'r1', 7, 4, (), 6),
-        raft.AppendEntries(5, 'r1', 8, 5, (), 6),
-    ),
+    (raft.AppendEntries(5, 'r1', 7, 4, (), 6), raft.AppendEntries(5, 'r1', 8, 5, (), 6)),
     (raft.VoteRequest(5, 'r1', 7, 4, True), raft.VoteRequest(5, 'r1', 7, 4, False)),
     (raft.VoteReply(5, 'r1', True, True), raft.VoteReply(6, 'r1', True, True)),
     (raft.ProposalForward('r1', ('a',), (b'',)), raft.ProposalForward('r1', ('b',), (b'',))),

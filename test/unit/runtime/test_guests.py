@@ -62,9 +62,7 @@ def join(swarm: Swarm) -> None:
 
 @pytest.fixture
 def swarm() -> MissionSwarm:
-    swarm = MissionSwarm(
-        code, open_membership=True, tasks=TaskSettings(silence_ns=3600 * SECOND)
-    )
+    swarm = MissionSwarm(code, open_membership=True, tasks=TaskSettings(silence_ns=3600 * SECOND))
     swarm.elect()
     join(swarm)
     return swarm
@@ -73,7 +71,10 @@ def swarm() -> MissionSwarm:
 def test_changes_of_missions_are_refused_at_once(swarm: MissionSwarm) -> None:
     swarm.begin('r1', 'm', 'anywhere', 'nobody')
     for operation in (
-        Begin('g', 'anywhere', b'null'), Signal('m', 's', b'1'), Cancel('m', 'x'), Forget('m'),
+        Begin('g', 'anywhere', b'null'),
+        Signal('m', 's', b'1'),
+        Cancel('m', 'x'),
+        Forget('m'),
     ):
         key = swarm.ask(GUEST, operation)
         swarm.run(0.05)
@@ -141,8 +142,6 @@ def test_the_key_value_store_is_asked_elsewhere(swarm: MissionSwarm) -> None:
     answer = swarm.outputs(GUEST, KeyValueResponse)[-1]
     assert (answer.key, answer.status, answer.reason) == (key, Status.REFUSED, WORDS)
     for linearizable in (True, False):
-        swarm.world.put(
-            GUEST, RangeRequest(next(_keys), '', '', 10, linearizable, 2 * SECOND)
-        )
+        swarm.world.put(GUEST, RangeRequest(next(_keys), '', '', 10, linearizable, 2 * SECOND))
         read = swarm.outputs(GUEST, RangeResponse)[-1]
         assert (read.status, read.reason, read.items) == (Status.REFUSED, WORDS, ())

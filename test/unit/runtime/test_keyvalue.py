@@ -354,9 +354,7 @@ def test_changes_that_are_asked_until_they_are_answered_happen_once(seed: int) -
     assert len(set(swarm.digests().values())) == 1
 
 
-def test_a_read_of_the_log_says_where_its_history_begins(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_read_of_the_log_says_where_its_history_begins(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is older is gone; each subject still has its decision in force."""
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 3)
     swarm = Swarm(1)

@@ -14,11 +14,7 @@ from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.stop import Motion
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.overlay import ring_neighbours
-from swarm_consensus.runtime.stop_events import (
-    StopNotification,
-    StopRequest,
-    StopResponse,
-)
+from swarm_consensus.runtime.stop_events import StopNotification, StopRequest, StopResponse
 from swarm_consensus.simulation.network import Faults
 
 ROBOTS = 12

@@ -33,9 +33,9 @@ def open_swarm(**changes: object) -> Swarm:
     return swarm
 
 
-def change(swarm: Swarm, robot: str, voters: tuple[str, ...], learners: tuple[str, ...]) -> (
-    VoterChangeResponse
-):
+def change(
+    swarm: Swarm, robot: str, voters: tuple[str, ...], learners: tuple[str, ...]
+) -> VoterChangeResponse:
     key = swarm.change_members(robot, voters, learners)
     swarm.run(3.0)
     answer = swarm.was_changed(key)

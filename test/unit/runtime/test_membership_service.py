@@ -54,9 +54,7 @@ def test_a_robot_that_dies_is_missed_soon_and_dead_a_little_later() -> None:
     swarm = Swarm(5)
     swarm.elect()
     swarm.run(2.0)
-    assert all(
-        swarm.status(r).status.alive == swarm.robots for r in swarm.robots
-    )
+    assert all(swarm.status(r).status.alive == swarm.robots for r in swarm.robots)
     swarm.world.crash('r2')
     swarm.run(3.0)
     others = [r for r in swarm.robots if r != 'r2']

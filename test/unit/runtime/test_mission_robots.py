@@ -10,13 +10,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.missions import (
-    Delivery,
-    Mission,
-    Registry,
-    RobotLostError,
-    TimedOutError,
-)
+from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
 from swarm_consensus.missions.payload import unpack
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus

@@ -288,9 +288,7 @@ def test_many_signs_of_life_cost_few_commits(heartbeat: float, most: int) -> Non
     """An action tells how far it is a hundred times a second; that is not for the log."""
 
     async def long(mission: Mission, _: Any) -> object:
-        return await mission.activity(
-            'step', 7, heartbeat=heartbeat, retry=Retry(attempts_max=1)
-        )
+        return await mission.activity('step', 7, heartbeat=heartbeat, retry=Retry(attempts_max=1))
 
     def only(robot: str) -> Registry:
         return Registry({'long': long}, {'step': lambda context, given: given})

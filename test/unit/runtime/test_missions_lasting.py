@@ -144,6 +144,7 @@ def test_what_was_done_is_undone_the_last_first_whoever_does_it(killed: int) -> 
     swarm = swarm_of(act, takes_ms=300, saga=saga)
     swarm.begin('r1', 'm', 'saga')
     if killed:
+
         def undoing() -> bool:
             names = [job.name for _, _, job in swarm.jobs]
             return names.count('undo') >= killed
@@ -200,10 +201,7 @@ def test_children_and_parallel_steps_go_on_when_every_worker_dies_once() -> None
 
     async def part(mission: Mission, number: Any) -> object:
         found = await mission.gather(
-            *[
-                mission.activity('step', [number, n], delivery=Delivery.IDEMPOTENT)
-                for n in range(3)
-            ]
+            *[mission.activity('step', [number, n], delivery=Delivery.IDEMPOTENT) for n in range(3)]
         )
         return len(found) + number
 

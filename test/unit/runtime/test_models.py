@@ -16,11 +16,7 @@ from swarm_consensus.protocols.model_exchange.blobs import Blob, cut, join
 from swarm_consensus.protocols.model_exchange.contributions import Manifest
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.model_exchange.merge import Rule, RuleKind
-from swarm_consensus.protocols.model_exchange.model_work import (
-    ContributionError,
-    contribute,
-    make,
-)
+from swarm_consensus.protocols.model_exchange.model_work import ContributionError, contribute, make
 from swarm_consensus.protocols.model_exchange.quantise import Encoding, ErrorFeedback
 from swarm_consensus.protocols.model_exchange.version import ModelVersion, version_from
 from swarm_consensus.runtime import model_feature
@@ -121,9 +117,7 @@ class ModelSwarm(Swarm):
                 job.make.contributions,
                 made.blob,
             )
-            self.propose(
-                robot, 'v', 'model/net', expected=job.revision, value=version.encoded()
-            )
+            self.propose(robot, 'v', 'model/net', expected=job.revision, value=version.encoded())
 
 
 def test_what_robots_contribute_becomes_the_same_model_at_all():
@@ -257,8 +251,7 @@ def test_nobody_tells_the_contribution_of_another():
 
 
 @pytest.mark.parametrize(
-    ('model', 'least', 'reason'),
-    [('net', 1, '0 contributions'), ('sky', 1, "no model 'sky'")],
+    ('model', 'least', 'reason'), [('net', 1, '0 contributions'), ('sky', 1, "no model 'sky'")]
 )
 def test_a_merge_that_cannot_be_is_answered_with_the_reason(model, least, reason):
     swarm = ModelSwarm()

@@ -83,9 +83,7 @@ def test_numbers_as_large_as_a_header_holds_are_told_on() -> None:
     largest = 2**64 - 1
     for number in range(1, 20):
         for to, nonce in (('r2', largest), ('', largest - 1)):
-            header = FrameHeader(
-                VERSION, 0, swarm_hash('zoo'), 'r2', to, largest, nonce, number
-            )
+            header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', to, largest, nonce, number)
             swarm.world.put('r1', FrameArrived(header, presence()))
         swarm.run(0.1)
     assert swarm.world.up('r1') and swarm.status('r1').status.frames.accepted

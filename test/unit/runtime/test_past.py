@@ -62,9 +62,7 @@ def test_where_nobody_could_know_both_sides_keep_their_data_and_say_so(
     snapshot_entries: int,
 ) -> None:
     """r1 gets an older copy while r2, which knows more, is off; r3 had been off before."""
-    swarm = Swarm(
-        3, name_probe_ns=SECOND, snapshot_entries=snapshot_entries, trailing_entries=0
-    )
+    swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=snapshot_entries, trailing_entries=0)
     world = swarm.world
     swarm.run(2.0)
     swarm.elect()

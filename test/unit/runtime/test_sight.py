@@ -178,10 +178,7 @@ def test_an_answer_that_is_not_sure_names_whose_evidence_is_missing(level: Level
         swarm.believe('r2', 0.4, 0.3, 0.3)
         swarm.run(0.5)
     said = swarm.decisions('r1')[0]
-    assert (said.status, said.reason) == (
-        Status.LOW_CONFIDENCE,
-        'evidence of 2 robots; none of r3',
-    )
+    assert (said.status, said.reason) == (Status.LOW_CONFIDENCE, 'evidence of 2 robots; none of r3')
 
 
 @pytest.mark.parametrize('level', list(Level))

@@ -74,9 +74,7 @@ def test_a_swarm_with_keys_decides_and_every_frame_of_it_is_signed() -> None:
 
 
 @pytest.mark.parametrize('keys', [None, STRANGE], ids=['no keys', 'other keys'])
-def test_a_robot_without_the_keys_of_the_swarm_is_not_heard_and_hears_nobody(
-    keys: object,
-) -> None:
+def test_a_robot_without_the_keys_of_the_swarm_is_not_heard_and_hears_nobody(keys: object) -> None:
     mixed = {**KEYS, 'r3': STRANGE['r3']}
     if keys is None:
         del mixed['r3']

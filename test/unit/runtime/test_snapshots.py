@@ -114,10 +114,7 @@ def test_equal_states_are_equal_bytes_under_any_hash_seed() -> None:
     for hash_seed in ('0', '1', '4711'):
         environment = {**os.environ, 'PYTHONHASHSEED': hash_seed, 'PYTHONPATH': root}
         result = subprocess.run(
-            [sys.executable, '-c', program],
-            env=environment,
-            capture_output=True,
-            text=True,
+            [sys.executable, '-c', program], env=environment, capture_output=True, text=True
         )
         assert result.returncode == 0, result.stderr
         digests.add(result.stdout)

@@ -518,10 +518,7 @@ def test_who_has_a_task_hears_so_often_enough_to_trust_in_it() -> None:
 
 def test_a_short_duty_is_told_anew_before_it_ends() -> None:
     short = TaskSettings(
-        duty_ns=SECOND // 2,
-        renew_ns=SECOND // 10,
-        stop_ns=SECOND // 10,
-        silence_ns=3600 * SECOND,
+        duty_ns=SECOND // 2, renew_ns=SECOND // 10, stop_ns=SECOND // 10, silence_ns=3600 * SECOND
     )
     swarm = Swarm(3, tasks=short)
     leader = swarm.elect()

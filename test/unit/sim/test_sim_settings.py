@@ -71,9 +71,7 @@ def test_namespaces_are_the_names_unless_given() -> None:
         ({'starts': [1.0, 1.0, 0.0, 1.2, 1.0, 0.0]}, 'b begins within 0.4 m of a'),
     ],
 )
-def test_a_world_that_cannot_be_is_refused_with_the_reason(
-    given: dict[str, Any], why: str
-) -> None:
+def test_a_world_that_cannot_be_is_refused_with_the_reason(given: dict[str, Any], why: str) -> None:
     with pytest.raises(ValueError, match=re.escape(why)):
         arena_from(values(**given))
 

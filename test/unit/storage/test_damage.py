@@ -313,10 +313,7 @@ def test_a_database_that_cannot_be_opened_is_closed(closed: Path, tmp_path: Path
         ("UPDATE snapshot SET membership = '{}'", 'the snapshot'),
         ("UPDATE snapshot SET membership = '[]'", 'the snapshot'),
         ("UPDATE snapshot SET membership = 'x'", 'the snapshot'),
-        (
-            "UPDATE snapshot SET membership = replace(membership, 'r3', 'r4')",
-            'the snapshot',
-        ),
+        ("UPDATE snapshot SET membership = replace(membership, 'r3', 'r4')", 'the snapshot'),
         ('DELETE FROM snapshot', 'the snapshot'),
         ('UPDATE boot SET incarnation = 5', 'table boot'),
         ('DELETE FROM boot', 'table boot'),
@@ -465,11 +462,7 @@ def test_another_program_s_file_and_a_newer_version_are_told_apart(tmp_path: Pat
         read(other)
     newer = tmp_path / 'newer'
     SqliteStorage(newer, swarm='team', robot='r1').close()
-    execute(
-        newer,
-        'PRAGMA user_version = 99',
-        'UPDATE identity SET version = 99, checksum = 1',
-    )
+    execute(newer, 'PRAGMA user_version = 99', 'UPDATE identity SET version = 99, checksum = 1')
     with pytest.raises(StorageVersionError, match='version 99, .* reads 3; install'):
         read(newer)
     older = tmp_path / 'older'

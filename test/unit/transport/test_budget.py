@@ -240,9 +240,7 @@ def test_elections_without_end_leave_the_log_and_all_others_their_shares() -> No
 
 @pytest.mark.parametrize('large', [LOG, AGREEMENT, BELIEF, BULK])
 @pytest.mark.parametrize('rate', [RATE_MIN, 20_000])
-def test_the_largest_frame_of_any_class_leaves_in_any_flood(
-    large: TrafficClass, rate: int
-) -> None:
+def test_the_largest_frame_of_any_class_leaves_in_any_flood(large: TrafficClass, rate: int) -> None:
     radio = Radio(rate)
     size = FRAME_BYTES_MAX // (3 if large is AGREEMENT else 1) - 60
     assert radio.offer(large, size)

@@ -68,13 +68,7 @@ class Everything:
 
 
 RAFT_KINDS = dict(enumerate(MESSAGE_TYPES, 1))
-TYPES: dict[int, type] = {
-    **RAFT_KINDS,
-    200: Everything,
-    201: Empty,
-    202: Single,
-    300: Point,
-}
+TYPES: dict[int, type] = {**RAFT_KINDS, 200: Everything, 201: Empty, 202: Single, 300: Point}
 CODEC: Codec[Any] = Codec(TYPES)
 
 

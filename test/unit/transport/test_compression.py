@@ -15,12 +15,7 @@ import zstandard
 
 from swarm_consensus.transport.budget import Budget
 from swarm_consensus.transport.codec import Codec
-from swarm_consensus.transport.compression import (
-    MARK,
-    WINDOW_BYTES_MAX,
-    Compressor,
-    Expander,
-)
+from swarm_consensus.transport.compression import MARK, WINDOW_BYTES_MAX, Compressor, Expander
 from swarm_consensus.transport.errors import MalformedError, OversizeError
 from swarm_consensus.transport.frame import Frame, FrameCounters, TrafficClass
 from swarm_consensus.transport.guard import Guard, Verdict

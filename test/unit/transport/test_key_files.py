@@ -184,9 +184,7 @@ def test_files_of_two_dealings(tmp_path: Path, folder: Path) -> None:
         ('robots:\n', 'robots: 5\nrobot:\n', 'public.yaml:6: robot is not known'),
     ],
 )
-def test_a_public_file_that_was_changed(
-    folder: Path, old: str, new: str, said: str | None
-) -> None:
+def test_a_public_file_that_was_changed(folder: Path, old: str, new: str, said: str | None) -> None:
     path = folder / PUBLIC_FILE
     text = path.read_text()
     assert old in text

@@ -42,10 +42,7 @@ DAY = Day(Talk('abc', True), (Walk(3), Rest(), Talk('', False)))
 def test_they_come_back_equal_and_stand_as_documented() -> None:
     data = CODEC.encode(DAY)
     assert CODEC.decode(data) == DAY
-    assert msgspec.msgpack.decode(data) == [
-        1,
-        [[7, 'abc', True], [[1, 3], [9], [7, '', False]]],
-    ]
+    assert msgspec.msgpack.decode(data) == [1, [[7, 'abc', True], [[1, 3], [9], [7, '', False]]]]
 
 
 def test_what_is_none_of_the_kinds_is_refused_on_both_sides() -> None:

@@ -154,8 +154,13 @@ forged_numbers = st.integers(0, 2**64 - 1) | st.just(2**64 - 1)
         st.builds(
             lambda sender, to, by, numbers, traffic_class, signed: Frame(
                 *frame(
-                    sender=sender, to=to, by=by, traffic_class=traffic_class,
-                    incarnation=numbers[0], nonce=numbers[1], sequence=numbers[2] or 1,
+                    sender=sender,
+                    to=to,
+                    by=by,
+                    traffic_class=traffic_class,
+                    incarnation=numbers[0],
+                    nonce=numbers[1],
+                    sequence=numbers[2] or 1,
                 )[:2],
                 frame(by=by).signature if signed else b'',
             ),  # fmt: skip
@@ -299,9 +304,7 @@ class _Loose:
 texts = st.text(st.characters(exclude_categories=['Cs']), max_size=8)
 bytes_8 = st.integers(0, 255)
 uint64 = st.integers(0, 2**64 - 1)
-headers = st.builds(
-    FrameHeader, bytes_8, bytes_8, uint64, texts, texts, uint64, uint64, uint64
-)
+headers = st.builds(FrameHeader, bytes_8, bytes_8, uint64, texts, texts, uint64, uint64, uint64)
 pairs = st.tuples(headers, st.binary(max_size=30))
 
 

@@ -54,9 +54,7 @@ def test_parts_are_the_classes_of_who_reaches_whom(seed: int) -> None:
     """Against a slow twin that walks from each robot over all links."""
     random = Random(seed)
     robots = [f'r{number}' for number in range(random.randint(1, 12))]
-    hears: dict[str, set[str]] = {
-        robot: set() for robot in robots if random.random() < 0.8
-    }
+    hears: dict[str, set[str]] = {robot: set() for robot in robots if random.random() < 0.8}
     for one, other in combinations(robots, 2):
         for a, b in ((one, other), (other, one)):
             if a in hears and random.random() < 0.25:

@@ -185,9 +185,7 @@ def believing(swarm: Swarm, **probabilities: tuple[float, ...]) -> Snapshot:
 
 
 def test_a_belief_is_a_bar_as_high_as_it_is_sure_in_the_colour_of_its_label(swarm: Swarm) -> None:
-    snapshot = believing(
-        swarm, r1=(0.8, 0.1, 0.1), r2=(0.6, 0.3, 0.1), r3=(0.1, 0.8, 0.1)
-    )
+    snapshot = believing(swarm, r1=(0.8, 0.1, 0.1), r2=(0.6, 0.3, 0.1), r3=(0.1, 0.8, 0.1))
     found = markers(snapshot, {}, SIZE)
     check(found)
     bars = {each.key[1]: each for each in layer(found, 'beliefs', Shape.CUBE)}
@@ -305,9 +303,7 @@ def test_nobody_yet_is_said() -> None:
 def test_all_is_sized_by_the_robot(swarm: Swarm, size: float) -> None:
     """Twice the robot is the same picture, twice as large."""
     snapshot = believing(swarm, r1=(0.8, 0.1, 0.1))
-    for one, other in zip(
-        markers(snapshot, {}, 1.0), markers(snapshot, {}, size), strict=True
-    ):
+    for one, other in zip(markers(snapshot, {}, 1.0), markers(snapshot, {}, size), strict=True):
         assert (one.layer, one.key, one.text) == (other.layer, other.key, other.text)
         assert other.at == pytest.approx([size * x for x in one.at])
         assert other.size_m == pytest.approx([size * x for x in one.size_m])

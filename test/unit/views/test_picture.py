@@ -188,7 +188,7 @@ def test_robots_without_an_answer_for_one_reason_are_one_line_that_is_renewed() 
                 robot, decision(status=Status.NO_QUORUM, index=0, revision=0), time_ns
             )
     assert [(line.time_ns, line.known_by) for line in picture.look(0).decisions] == [
-        (3, ('a', 'b')),
+        (3, ('a', 'b'))
     ]
     assert picture.look(0).subjects == ()
 

@@ -22,9 +22,7 @@ def test_nobody_stands_nearer_to_another_than_the_spacing(sizes: tuple[int, ...]
     groups = [[f'{group}_{number}' for number in range(size)] for group, size in enumerate(sizes)]
     found = circles(groups, 2.0)
     assert len(found) == sum(sizes)
-    nearest = [
-        distance(one, other) for one, other in itertools.combinations(found.values(), 2)
-    ]
+    nearest = [distance(one, other) for one, other in itertools.combinations(found.values(), 2)]
     assert not nearest or min(nearest) == pytest.approx(2.0, abs=1e-9) or min(nearest) > 2.0
 
 

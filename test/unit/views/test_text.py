@@ -54,9 +54,7 @@ def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
     snapshot = look(swarm, picture)
     text = shown(snapshot)
     term = snapshot.term
-    assert (
-        f'swarm zoo, term {term}, {swarm.leader} leads, quorum of 2, 3 of 3 robots heard' in text
-    )
+    assert f'swarm zoo, term {term}, {swarm.leader} leads, quorum of 2, 3 of 3 robots heard' in text
     leader = row_of(text, swarm.leader)
     assert 'alive' in leader and 'voter' in leader and 'leader' in leader
     assert 'of 20.0 kB/s' in leader and 'election' in leader

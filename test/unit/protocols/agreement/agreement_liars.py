@@ -121,9 +121,11 @@ def play(
             net.hold_to_the_end()
             return net
         between(net)
-        prompt = [
-            at for at, (_, seat, _) in enumerate(net.waiting) if seat.index not in slow
-        ] if slow else ()
+        prompt = (
+            [at for at, (_, seat, _) in enumerate(net.waiting) if seat.index not in slow]
+            if slow
+            else ()
+        )
         if prompt:
             at = prompt[order(len(prompt))]
             net.step(lambda _, at=at: at)

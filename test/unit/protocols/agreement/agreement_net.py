@@ -268,9 +268,7 @@ class BinaryNet:
         )
 
 
-def common(
-    thresholds: Thresholds, sides: Callable[[int], int], **seams: object
-) -> Make:
+def common(thresholds: Thresholds, sides: Callable[[int], int], **seams: object) -> Make:
     """Agreements by a common coin that shows these sides."""
     return lambda me, voice: BinaryAgreement(
         thresholds, me, ABOUT, voice, IdealCoin(me, thresholds.faults, sides), **seams

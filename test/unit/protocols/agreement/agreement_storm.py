@@ -22,8 +22,9 @@ REBOOTS_MAX = 6
 def storm(seed: int) -> None:
     """Run one instance in bad weather; whatever it breaks is raised, with the seed."""
     random = Random(seed)
-    kind = random.choice((one_bit_with_liars, one_bit_with_crashes, subset_with_liars,
-                          subset_with_crashes))
+    kind = random.choice(
+        (one_bit_with_liars, one_bit_with_crashes, subset_with_liars, subset_with_crashes)
+    )
     try:
         kind(random)
     except Exception as error:
@@ -96,7 +97,10 @@ def subset_with_liars(random: Random) -> None:
     some = random.sample(honest, random.randint(0, 3))
     rest = [robot for robot in honest if robot not in some]
     net = SubsetNet(
-        FOUR, honest, common=random.random() < 0.5, seed=random.randrange(1000),
+        FOUR,
+        honest,
+        common=random.random() < 0.5,
+        seed=random.randrange(1000),
         faces=[(3, some), (3, rest)],
     )
     play_subset(net, random)
@@ -104,9 +108,7 @@ def subset_with_liars(random: Random) -> None:
 
 def subset_with_crashes(random: Random) -> None:
     thresholds = random.choice((THREE_CRASH, FIVE_CRASH))
-    net = SubsetNet(
-        thresholds, range(thresholds.robots), common=False, seed=random.randrange(1000)
-    )
+    net = SubsetNet(thresholds, range(thresholds.robots), common=False, seed=random.randrange(1000))
     play_subset(net, random, random.sample(range(thresholds.robots), thresholds.faults))
 
 
@@ -117,7 +119,8 @@ def play_subset(net: SubsetNet, random: Random, crashing: list[int] | None = Non
         net.propose_at(face, b'face %d' % place)
     if random.random() < 0.5:
         net.waiting = [
-            entry for entry in net.waiting
+            entry
+            for entry in net.waiting
             if not isinstance(entry[2], Piece) or random.random() < 0.6
         ]
     left, chance = [REBOOTS_MAX], random.choice((0, 0.01, 0.05))

@@ -30,9 +30,7 @@ def test_subjects_and_epochs_end_alike_and_leave_one_row_each(
 def test_lost_repeated_and_late_messages_change_nothing(
     count: int, faults: int, lies: bool, seed: int, common: bool
 ) -> None:
-    swarm = Swarm(
-        seed, count, faults, lies, loss=0.4, repeat=0.2, delay_ticks=8, common=common
-    )
+    swarm = Swarm(seed, count, faults, lies, loss=0.4, repeat=0.2, delay_ticks=8, common=common)
     swarm.run(SUBJECTS, 3)
     assert all(not robot.up.dropped for robot in swarm.up)
 

@@ -28,14 +28,10 @@ def hear(swarm: Swarm, *messages: Message) -> list[Contradiction]:
 
 
 @pytest.mark.parametrize(('slot', 'first', 'second'), FOUND)
-def test_contents_that_differ_are_evidence(
-    slot: str, first: Statement, second: Statement
-) -> None:
+def test_contents_that_differ_are_evidence(slot: str, first: Statement, second: Statement) -> None:
     swarm = Swarm(1, honest=range(3), common=not slot.startswith('grade'))
     found = hear(swarm, first, second, second)
-    assert found == [
-        Contradiction('r03', 's', 1, (first, 'frame 0'), (second, 'frame 1'))
-    ]
+    assert found == [Contradiction('r03', 's', 1, (first, 'frame 0'), (second, 'frame 1'))]
     assert swarm.robots['r00'].up.dropped['CONTRADICTION'] == 2
 
 

@@ -14,14 +14,7 @@ from copy import deepcopy
 from itertools import product
 from random import Random
 
-from agreement_net import (
-    BinaryNet,
-    Word,
-    coin_of,
-    common,
-    first_in_first_out,
-    share_of,
-)
+from agreement_net import BinaryNet, Word, coin_of, common, first_in_first_out, share_of
 import pytest
 
 from swarm_consensus.protocols.agreement.messages import Kind
@@ -61,9 +54,9 @@ class Adversary:
     def hand_over(self, senders: tuple[int, ...], to: tuple[int, ...], *words: Word) -> None:
         """Let words of honest robots arrive."""
         self.net.deliver(
-            lambda sender, listener, word: sender in senders
-            and listener in to
-            and (word in words if words else True)
+            lambda sender, listener, word: (
+                sender in senders and listener in to and (word in words if words else True)
+            )
         )
 
     def play(self, round_: int, a_wants: int) -> int | None:
@@ -179,9 +172,7 @@ def test_with_CONF_the_same_attack_fails_for_every_coin(a_wants: int) -> None:
 
 
 def sides_gone_on_with(net: BinaryNet, round_: int) -> set[int]:
-    return {
-        word[2] for _, word in net.said if word[0] is Kind.SUPPORT and word[1] == round_ + 1
-    }
+    return {word[2] for _, word in net.said if word[0] is Kind.SUPPORT and word[1] == round_ + 1}
 
 
 def lie(random: Random, net: BinaryNet, to: int, sides: tuple[int, ...]) -> None:
@@ -228,9 +219,7 @@ def escapes(seed: int, *, confirm: bool) -> bool:
         for _ in range(8):
             fork = deepcopy(net)
             while fork.waiting and fork[slow].round == 0:
-                some_word(
-                    random, fork, lambda to, word, against=against: word[1:] == (0, against)
-                )
+                some_word(random, fork, lambda to, word, against=against: word[1:] == (0, against))
                 lie(random, fork, slow, (against,))
             if against in sides_gone_on_with(fork, 0):
                 alone.add(against)

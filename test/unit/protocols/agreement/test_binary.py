@@ -424,8 +424,14 @@ def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
 def test_all_inputs_of_four_honest_robots_end_in_agreement(inputs: tuple[int, ...]) -> None:
     for seed in range(4):
         random = Random(f'{seed} {inputs}')
-        play(common(FOUR, coin_of(random)), dict(enumerate(inputs)), [], 'silence', random,
-             shuffled(random))
+        play(
+            common(FOUR, coin_of(random)),
+            dict(enumerate(inputs)),
+            [],
+            'silence',
+            random,
+            shuffled(random),
+        )
 
 
 @pytest.mark.parametrize('strategy', [*STRATEGIES, 'two faces'])

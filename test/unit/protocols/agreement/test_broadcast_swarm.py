@@ -42,9 +42,7 @@ def root(value: bytes) -> bytes:
 class Net:
     """Honest robots, each with its part in the broadcast of one proposer."""
 
-    def __init__(
-        self, honest: Sequence[int], proposer: int, thresholds: Thresholds = FOUR
-    ) -> None:
+    def __init__(self, honest: Sequence[int], proposer: int, thresholds: Thresholds = FOUR) -> None:
         self.proposer = proposer
         self.voices = {robot: Voice('s', 1, thresholds.robots) for robot in honest}
         self.robots = {
@@ -94,7 +92,9 @@ class Net:
             sender, to, (what, thing) = self.waiting.pop(order(len(self.waiting)))
             rb = self.robots[to]
             receive: Callable[[int, Piece | bytes], bool] = {
-                'piece': rb.receive_piece, 'echo': rb.receive_echo, 'ready': rb.receive_ready
+                'piece': rb.receive_piece,
+                'echo': rb.receive_echo,
+                'ready': rb.receive_ready,
             }[what]
             consistent = receive(sender, thing)
             assert consistent or sender not in self.robots
@@ -125,9 +125,7 @@ def last_in_first_out(waiting: int) -> int:
 
 
 @pytest.mark.parametrize('name', ['first in first out', 'last in first out', 'shuffled'])
-def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none(
-    name: str,
-) -> None:
+def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none(name: str) -> None:
     delivered = set()
     # Which honest robot is which makes no difference.
     for seed, towards in enumerate(combinations_with_replacement(ONE, 3)):
@@ -147,8 +145,9 @@ def test_whatever_a_lying_proposer_says_to_each_all_robots_get_one_value_or_none
 @given(
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),
     pieces=st.lists(
-        st.tuples(st.integers(0, 2), st.sampled_from(['long value', 'other value']),
-                  st.integers(0, 2)),
+        st.tuples(
+            st.integers(0, 2), st.sampled_from(['long value', 'other value']), st.integers(0, 2)
+        ),
         max_size=8,
     ),
     order=st.lists(st.integers(0, 40), max_size=60),
@@ -201,9 +200,7 @@ def test_a_value_that_no_honest_robot_holds_is_never_delivered() -> None:
 
 
 @pytest.mark.parametrize('thresholds', [Thresholds(3, 1, False), Thresholds(5, 2, False)])
-def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(
-    thresholds: Thresholds,
-) -> None:
+def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(thresholds: Thresholds) -> None:
     outcomes = set()
     for seed in range(200):
         random = Random(seed)

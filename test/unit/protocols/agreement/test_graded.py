@@ -6,14 +6,7 @@ from itertools import permutations, product
 from random import Random
 
 from agreement_liars import STRATEGIES, play
-from agreement_net import (
-    ABOUT,
-    BinaryNet,
-    chosen,
-    first_in_first_out,
-    graded,
-    shuffled,
-)
+from agreement_net import ABOUT, BinaryNet, chosen, first_in_first_out, graded, shuffled
 from hypothesis import given, settings
 from hypothesis import strategies as st
 import pytest
@@ -328,7 +321,12 @@ def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
     for seed in range(8):
         random = Random(f'{seed} {inputs} {strategy}')
         net = play(
-            graded(FOUR, random), dict(enumerate(inputs)), [3], strategy, random, shuffled(random),
+            graded(FOUR, random),
+            dict(enumerate(inputs)),
+            [3],
+            strategy,
+            random,
+            shuffled(random),
             random.sample(range(3), seed % 3),
         )
         if len(set(inputs)) == 1:
@@ -343,15 +341,11 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
         random = Random(f'{seed} {strategy}')
         inputs = {robot: random.getrandbits(1) for robot in range(5)}
         slow = random.sample(range(5), seed % 4)
-        play(
-            graded(SEVEN, random), inputs, [5, 6], strategy, random, shuffled(random), slow
-        )
+        play(graded(SEVEN, random), inputs, [5, 6], strategy, random, shuffled(random), slow)
 
 
 @pytest.mark.parametrize('thresholds', [THREE_CRASH, FIVE_CRASH])
-def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(
-    thresholds: Thresholds,
-) -> None:
+def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(thresholds: Thresholds) -> None:
     robots = range(thresholds.robots)
     for inputs in product((0, 1), repeat=thresholds.robots):
         for seed in range(6):

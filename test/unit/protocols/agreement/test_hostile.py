@@ -38,16 +38,28 @@ votes = st.lists(
 ).map(tuple)
 shares = st.lists(st.tuples(places, rounds, st.binary(max_size=4)), max_size=3).map(tuple)
 statements = st.builds(
-    Statement, st.just('s'), st.just(1), st.booleans(), links, links, votes, shares,
+    Statement,
+    st.just('s'),
+    st.just(1),
+    st.booleans(),
+    links,
+    links,
+    votes,
+    shares,
     st.binary(max_size=DIGEST_BYTES),
 )
 true_pieces = st.sampled_from(
     [piece for value in VALUES for who in range(4) for piece in PIECES.cut('s', 1, who, value)]
 )
 false_pieces = st.builds(
-    Piece, st.just('s'), st.just(1), places, st.one_of(st.integers(0, 70), st.just(2**63)),
+    Piece,
+    st.just('s'),
+    st.just(1),
+    places,
+    st.one_of(st.integers(0, 70), st.just(2**63)),
     st.lists(st.binary(max_size=DIGEST_BYTES), max_size=5).map(tuple),
-    st.integers(0, PIECES_MAX - 1), st.binary(max_size=10),
+    st.integers(0, PIECES_MAX - 1),
+    st.binary(max_size=10),
 )
 messages = st.one_of(statements, statements, true_pieces, false_pieces)
 
@@ -109,7 +121,11 @@ def test_what_a_liar_has_a_robot_remember_is_bounded() -> None:
         robot.receive(
             3,
             Statement(
-                's', 1, False, ((0, value),), ((0, value),),
+                's',
+                1,
+                False,
+                ((0, value),),
+                ((0, value),),
                 ((Kind.SUPPORT, number, 0, b'\x0f'), (Kind.AUX, number, 1, b'\x0f')),
                 ((0, number, value),),
             ),

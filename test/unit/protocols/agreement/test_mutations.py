@@ -190,9 +190,7 @@ def who_has_decided_is_silent(monkeypatch: Patch) -> None:
     for agreement in (BinaryAgreement, GradedAgreement):
         original = agreement.receive
 
-        def receive(
-            node: object, *word: object, original: Callable[..., bool] = original
-        ) -> bool:
+        def receive(node: object, *word: object, original: Callable[..., bool] = original) -> bool:
             return node.decision is not None or original(node, *word)
 
         monkeypatch.setattr(agreement, 'receive', receive)

@@ -172,9 +172,7 @@ def test_reboots_beside_a_liar_with_two_faces_change_nothing(common: bool) -> No
         net = two_faced(common, seed, random)
         left = [6]
 
-        def reboot(
-            net: SubsetNet = net, random: Random = random, left: list[int] = left
-        ) -> None:
+        def reboot(net: SubsetNet = net, random: Random = random, left: list[int] = left) -> None:
             if left[0] and random.random() < 0.05:
                 left[0] -= 1
                 net.reboot(random.randrange(3))
@@ -223,9 +221,7 @@ def test_whoever_has_n_minus_f_inputs_in_votes_against_the_rest_and_not_before()
         for sender in (1, 2):
             assert robot.receive(sender, votes(Kind.END, 0, 1, about))
         against = [
-            proposer
-            for proposer in range(4)
-            if (Kind.SUPPORT, 0, 0) in robot.voice.votes(proposer)
+            proposer for proposer in range(4) if (Kind.SUPPORT, 0, 0) in robot.voice.votes(proposer)
         ]
         assert against == expected, about
 
@@ -260,10 +256,7 @@ def test_inputs_that_are_out_are_not_asked_for() -> None:
     assert robot.wanted() == []
 
 
-@pytest.mark.parametrize(
-    ('value', 'text'),
-    [(b'x' * 65, 's/1: an input of 65 bytes')],
-)
+@pytest.mark.parametrize(('value', 'text'), [(b'x' * 65, 's/1: an input of 65 bytes')])
 def test_an_input_that_is_too_long_is_refused(value: bytes, text: str) -> None:
     robot = alone()
     with pytest.raises(InvariantError) as error:
@@ -280,8 +273,13 @@ def test_what_is_about_robots_that_do_not_exist_is_passed_over() -> None:
     assert robot.receive(
         1,
         Statement(
-            's', 1, False, ((4, root),), ((255, root),),
-            ((Kind.SUPPORT, 0, 1, beyond), (Kind.END, 0, 1, beyond)), ((9, 2, b'share'),),
+            's',
+            1,
+            False,
+            ((4, root),),
+            ((255, root),),
+            ((Kind.SUPPORT, 0, 1, beyond), (Kind.END, 0, 1, beyond)),
+            ((9, 2, b'share'),),
         ),
     )
     piece = replace(PIECES.cut('s', 1, 0, b'v')[0], proposer=200)

@@ -4,12 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from agreement_net import (
-    BinaryNet,
-    common,
-    first_in_first_out,
-    graded,
-)
+from agreement_net import BinaryNet, common, first_in_first_out, graded
 import pytest
 
 from swarm_consensus.protocols.agreement.graded import NEITHER

@@ -123,12 +123,17 @@ def test_a_mask_holds_its_members(robots: set[int]) -> None:
 acts = st.lists(
     st.one_of(
         st.tuples(
-            st.just('vote'), st.sampled_from(Kind), st.integers(0, 3), st.integers(0, 2),
+            st.just('vote'),
+            st.sampled_from(Kind),
+            st.integers(0, 3),
+            st.integers(0, 2),
             st.integers(0, 2),
         ),
         st.tuples(st.sampled_from(['echo', 'ready']), st.integers(0, 3), st.binary(max_size=2)),
         st.tuples(
-            st.just('share'), st.integers(0, 3), st.integers(0, 2),
+            st.just('share'),
+            st.integers(0, 3),
+            st.integers(0, 2),
             st.binary(min_size=1, max_size=2),
         ),
         st.tuples(st.just('settle'), st.binary(min_size=1, max_size=2)),
@@ -172,7 +177,7 @@ def test_whatever_is_to_be_said_each_slot_is_filled_once_over_all_reboots(acts: 
             getattr(voice, name)(*arguments)
         everything = slots_of(voice.everything(False))
         assert said.items() <= everything.items()
-    for (kind, round_, value) in voice.votes(1):
+    for kind, round_, value in voice.votes(1):
         assert voice.voted(kind, 1, round_, value)
 
 
@@ -208,9 +213,7 @@ def test_a_robot_made_anew_at_any_point_says_nothing_else_and_all_end_the_same(
     seed: int,
 ) -> None:
     random = Random(seed)
-    make = (
-        common(thresholds, coin_of(random)) if kind == 'common' else graded(thresholds, random)
-    )
+    make = common(thresholds, coin_of(random)) if kind == 'common' else graded(thresholds, random)
     net = BinaryNet(make, dict(enumerate(inputs[: thresholds.robots])))
     left, steps, decided, next_word = sorted(reboots), 0, set(), chosen(order)
     while net.waiting:
@@ -231,9 +234,7 @@ def test_reboots_beside_liars_change_nothing() -> None:
         make = graded(FOUR, random) if seed % 2 else common(FOUR, coin_of(random))
         left = [6]
 
-        def reboot(
-            net: BinaryNet, random: Random = random, left: list[int] = left
-        ) -> None:
+        def reboot(net: BinaryNet, random: Random = random, left: list[int] = left) -> None:
             if left[0] and random.random() < 0.05:
                 left[0] -= 1
                 net.reboot(random.randrange(3))

@@ -23,12 +23,7 @@ import pytest
 from scipy.optimize import Bounds, LinearConstraint, milp
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.allocation import (
-    Field,
-    Way,
-    best_assignment,
-    sequential_greedy,
-)
+from swarm_consensus.protocols.allocation import Field, Way, best_assignment, sequential_greedy
 
 
 def instance(seed: int):

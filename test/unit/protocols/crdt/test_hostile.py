@@ -40,11 +40,7 @@ OTHER = replica_id('r8', 0, 1, 8)
 
 
 def delta(**changes: object) -> Delta:
-    fields = {
-        'writers': (ID,),
-        'writes': (('k', 1, b'', 0, 1, 5, b'v'),),
-        'spans': ((0, 1, 1),),
-    }
+    fields = {'writers': (ID,), 'writes': (('k', 1, b'', 0, 1, 5, b'v'),), 'spans': ((0, 1, 1),)}
     return Delta(**{**fields, **changes})  # type: ignore[arg-type]
 
 

@@ -140,9 +140,7 @@ def test_a_range_is_read_in_pages_without_gap_or_repetition() -> None:
         ('\ud7ff', '\ue000'),
     ],
 )
-def test_prefix_end_is_behind_every_key_with_the_prefix_and_no_other(
-    prefix: str, end: str
-) -> None:
+def test_prefix_end_is_behind_every_key_with_the_prefix_and_no_other(prefix: str, end: str) -> None:
     """And is valid UTF-8, so that it can travel."""
     assert prefix_end(prefix) == end
     end.encode()

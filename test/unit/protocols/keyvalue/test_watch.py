@@ -86,9 +86,7 @@ def test_a_slow_watch_is_held_back_and_ends_once_it_loses_something(
     assert [key for key, _ in watches.take()] == [2, 3]
 
 
-def test_a_watch_that_takes_goes_on_where_it_was_held_back(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+def test_a_watch_that_takes_goes_on_where_it_was_held_back(monkeypatch: pytest.MonkeyPatch) -> None:
     """In the middle of the changes of one index too."""
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 2)
     watches = Watches()

@@ -262,11 +262,7 @@ def test_who_may_run_an_activity(log: Log) -> None:
 
 @pytest.mark.parametrize(
     ('delivery', 'final'),
-    [
-        (Delivery.IDEMPOTENT, False),
-        (Delivery.AT_LEAST_ONCE, False),
-        (Delivery.AT_MOST_ONCE, True),
-    ],
+    [(Delivery.IDEMPOTENT, False), (Delivery.AT_LEAST_ONCE, False), (Delivery.AT_MOST_ONCE, True)],
 )
 def test_what_a_robot_that_is_gone_had_begun_is_done_again_where_that_is_allowed(
     log: Log, delivery: Delivery, final: bool
@@ -629,8 +625,7 @@ def test_images_that_contradict_themselves_are_refused(log: Log) -> None:
             }.items()
         ),
         replace(
-            image,
-            missions=(replace(mission, history=(*mission.history, mission.history[2])),),
+            image, missions=(replace(mission, history=(*mission.history, mission.history[2])),)
         ),
     ]
     for each in wrong:

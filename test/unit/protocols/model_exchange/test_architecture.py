@@ -99,9 +99,7 @@ def test_the_hash_tells_names_types_shapes_and_order_apart():
     assert len({Architecture(each).hash for each in variants}) == len(variants)
     assert Architecture(list(TENSORS)) == ARCHITECTURE
     # Robots of different builds have to agree on it.
-    assert ARCHITECTURE.hash == (
-        '6d97c57cf8f610cd8d2a962f382c8f1cde38c6bad588f18489f6cbebfca8f3c6'
-    )
+    assert ARCHITECTURE.hash == ('6d97c57cf8f610cd8d2a962f382c8f1cde38c6bad588f18489f6cbebfca8f3c6')
 
 
 @given(st.lists(st.floats(width=32, allow_nan=False, allow_infinity=False), min_size=1))

@@ -137,9 +137,9 @@ def test_fields_out_of_bounds_are_refused(changes):
 
 def test_what_does_not_fit_the_architecture_is_refused_with_the_reason():
     assert manifest().objection(ARCHITECTURE) == ''
-    assert manifest(encoding=Encoding.INT8, update=Blob(308, bytes(32))).objection(
-        ARCHITECTURE
-    ) == ''
+    assert (
+        manifest(encoding=Encoding.INT8, update=Blob(308, bytes(32))).objection(ARCHITECTURE) == ''
+    )
     other = manifest(architecture=bytes(32)).objection(ARCHITECTURE)
     assert other == (
         f'it is for the architecture 000000000000, and this robot has {ARCHITECTURE.hash[:12]}'

@@ -215,9 +215,13 @@ def test_what_is_decided_and_no_version_changes_nothing():
     bad = [
         b'',
         b'nonsense',
-        replace(version, architecture=bytes(32), contributions=tuple(
-            replace(each, architecture=bytes(32)) for each in version.contributions
-        )).encoded(),
+        replace(
+            version,
+            architecture=bytes(32),
+            contributions=tuple(
+                replace(each, architecture=bytes(32)) for each in version.contributions
+            ),
+        ).encoded(),
         replace(version, result=Blob(version.result.size - 4, version.result.root)).encoded(),
     ]
     for value in bad:

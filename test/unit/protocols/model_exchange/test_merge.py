@@ -60,10 +60,7 @@ def test_the_slices_in_which_it_is_made_change_no_bit(seed):
 def test_the_bits_are_these():
     # A robot of another build, processor or NumPy has to make the same ones.
     base = np.linspace(-1, 1, 1000).astype(np.float32)
-    came = [
-        Update(f'r{n}', 1.0 + n / 3, _waves(n + 1))
-        for n in range(7)
-    ]
+    came = [Update(f'r{n}', 1.0 + n / 3, _waves(n + 1)) for n in range(7)]
     assert _digest(merge(base, came, MEAN)) == 'c89bfa6ed3bde1eb'
     assert _digest(merge(base, came, trimmed(2))) == 'dfd770bc3fee1357'
 
@@ -104,9 +101,7 @@ def test_the_trimmed_mean_leaves_out_the_extremes_of_each_coordinate():
 def test_liars_cannot_move_it_beyond_what_honest_robots_say(seed, trim, more, lie):
     count = 20
     honest = updates(seed, trim + more, count)
-    liars = [
-        Update(f'liar{n}', 1e9, np.full(count, lie[n], np.float32)) for n in range(trim)
-    ]
+    liars = [Update(f'liar{n}', 1e9, np.full(count, lie[n], np.float32)) for n in range(trim)]
     said = np.stack([each.values for each in honest])
     made = merge(np.zeros(count, np.float32), honest + liars, trimmed(trim))
     assert np.all(said.min(axis=0) <= made) and np.all(made <= said.max(axis=0))

@@ -235,10 +235,7 @@ class Swarm:
         last = self._sends
         done = 0
         while done < count:
-            flight = next(
-                (f for f in self._deliverable(wanted) if new or f.send <= last),
-                None,
-            )
+            flight = next((f for f in self._deliverable(wanted) if new or f.send <= last), None)
             if flight is None:
                 return done
             self.air.remove(flight)

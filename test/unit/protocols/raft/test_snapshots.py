@@ -40,9 +40,7 @@ ABC = Membership(('a', 'b', 'c'))
 
 def chunks(swarm: Cluster, since: int = 0) -> list[tuple[str, int, int]]:
     """Return receivers, index and offset of each piece that was sent."""
-    return [
-        (to, m.index, m.offset) for _, to, m in swarm.trace[since:] if type(m) is SnapshotChunk
-    ]
+    return [(to, m.index, m.offset) for _, to, m in swarm.trace[since:] if type(m) is SnapshotChunk]
 
 
 def compacted(count: int = 20, away: str = 'c', names: str = 'abc', **settings: int) -> Cluster:
@@ -567,9 +565,8 @@ def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
     swarm = Cluster('abc', proposal_ticks=60, **SETTINGS)
     swarm.elect('a')
     swarm.run(4)
-    swarm.lost = lambda sender, to, message: to == 'c' and type(message) in (
-        AppendEntries,
-        Heartbeat,
+    swarm.lost = lambda sender, to, message: (
+        to == 'c' and type(message) in (AppendEntries, Heartbeat)
     )
     requests = [swarm.propose('c'), swarm.propose('c')]
     swarm.settle()

@@ -55,9 +55,7 @@ class Tally(ReplicatedType):
     def __init__(self) -> None:
         self.total = 0
 
-    def apply(
-        self, index: int, time_ms: int, command: AddToTally
-    ) -> tuple[TallyOutcome, bool]:
+    def apply(self, index: int, time_ms: int, command: AddToTally) -> tuple[TallyOutcome, bool]:
         """Add."""
         self.total += command.count
         return TallyOutcome(TallyStatus.DONE, self.total), True
