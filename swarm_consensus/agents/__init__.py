@@ -1,1 +1,1 @@
-"""Language models at the swarm: tools by which an assistant reads it, and changes what it may."""
+"""Language model support: tools that let an assistant read and, if granted, change the swarm."""

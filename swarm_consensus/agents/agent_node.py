@@ -1,9 +1,8 @@
 """
-agent_node: has a language model judge a subject, and publishes its answer as a belief.
+agent_node: asks a language model about a subject and publishes its answer as a belief.
 
-The model is behind an OpenAI-compatible endpoint. What it is asked about comes from a camera, from
-the memories of the robots, or both. A thread of its own waits for the endpoint; an endpoint that
-gives no answer gives no evidence.
+The model runs behind an OpenAI-compatible endpoint. Its input comes from a camera, the robots'
+memories, or both. A worker thread waits for the endpoint; a failed request yields no evidence.
 """
 
 from __future__ import annotations
@@ -50,22 +49,22 @@ from swarm_consensus.transport.hashes import labels_hash
 
 LOOK_S = 0.1
 REPORT_S = 1.0
-# The same trouble is told again after so long.
+# Interval before the same warning is logged again.
 REMINDER_S = 300.0
 DEPTH = 10
 KINDS = {'image': Image, 'compressed_image': CompressedImage}
 TOPICS = {'image': 'image', 'compressed_image': 'image/compressed'}
-# What may be wrong with one judgement.
+# Errors that affect only one judgement.
 TROUBLES = (AnswerError, EndpointError, FrameError, UselessAnswersError)
 
 
 @value
 class Matter:
     """
-    What is to be judged.
+    Input of one judgement.
 
-    :param stamp: when it was so.
-    :param picture: message with it; None: there is none.
+    :param stamp: time of the observation.
+    :param picture: image message, or None.
     """
 
     stamp: Time
@@ -76,9 +75,9 @@ class Matter:
 
 class AgentNode(ManagedNode):
     """
-    The lifecycle node; docs/agent-node.md describes it.
+    Lifecycle node that queries the model; see docs/agent-node.md.
 
-    :param arguments: as for rclpy's node.
+    :param arguments: passed to the rclpy node.
     """
 
     def __init__(self, **arguments: Any) -> None:
@@ -92,7 +91,7 @@ class AgentNode(ManagedNode):
         self._worker: Worker[Matter] | None = None
         self._client: SwarmClient | None = None
         self._camera: SensorSubscription | None = None
-        # Beliefs count on when the node is configured again.
+        # Belief sequence numbers continue after the node is reconfigured.
         self._numbers = itertools.count(1)
 
     # -- lifecycle --------------------------------------------------------------------------------
@@ -134,7 +133,7 @@ class AgentNode(ManagedNode):
         if values['recall']:
             self._client = SwarmClient(self)
             self._entities.append(self._client.close)
-        # On the machine's clock, as the endpoint is.
+        # Use the steady clock, because the endpoint runs in real time.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         for period_s, callback in ((LOOK_S, self._look), (REPORT_S, self._report)):
             timer = self.create_timer(period_s, callback, callback_group=group, clock=clock)
@@ -144,7 +143,7 @@ class AgentNode(ManagedNode):
         self.get_logger().info(f'a model at {endpoint.name} judges {self._subject!r}')
 
     def _judge_of(self, values: Mapping[str, Any]) -> Endpoint:
-        """Make the judge; returns the endpoint that it asks."""
+        """Create the judge and return its endpoint."""
         try:
             settings, key = validate_judge(values)
         except ValueError as error:
@@ -187,13 +186,13 @@ class AgentNode(ManagedNode):
             self._entities.pop()()
         self._endpoint = self._worker = self._client = self._camera = None
 
-    # -- in the executor's thread -----------------------------------------------------------------
+    # -- executor thread ---------------------------------------------------------------------------
 
     def _on_picture(self, message: Any) -> None:
         self._picture = message
 
     def _look(self) -> None:
-        """Begin a judgement where it is time for one."""
+        """Start a judgement if one is due."""
         assert self._worker is not None
         if not self._worker.running or self._busy or time.monotonic() < self._due_s:
             return
@@ -263,23 +262,23 @@ class AgentNode(ManagedNode):
         self._diagnostics.publish(array_message)
         self._states.publish(inference_status(status, self._subject))
 
-    # -- in the worker's thread -------------------------------------------------------------------
+    # -- worker thread -----------------------------------------------------------------------------
 
     def _judge(self, matter: Matter) -> None:
-        """Take one matter all the way to a belief."""
+        """Query the model about one input and publish the belief."""
         assert self._worker is not None
         try:
             if not self._learner.ready:
                 self._learner.learn()
                 right = f'{self._learner.right} of {self._examples} examples right'
                 self.get_logger().info(f'the model is calibrated; it has judged {right}')
-                # The matter is old by now.
+                # The input is stale after calibration, so fetch a new one.
                 self._due_s = 0.0
                 return
             picture = b'' if matter.picture is None else self._encoded(matter.picture)
             evidence = self._learner.log_likelihood(Case(matter.notes, picture))
         except TROUBLES as error:
-            # When the node stops, that is no trouble.
+            # Errors are expected while the node stops.
             if self._worker.running:
                 self._complain(str(error))
             return
@@ -289,7 +288,7 @@ class AgentNode(ManagedNode):
 
     def _encoded(self, picture: Any) -> bytes:
         """Return the image of a message as the model gets it."""
-        # Pillow takes time to import, and most models see nothing.
+        # Pillow is slow to import, and most models take no images.
         from swarm_consensus.agents.pictures import jpeg
         from swarm_consensus.inference.compressed import decode
 
@@ -317,7 +316,7 @@ class AgentNode(ManagedNode):
             self.get_logger().info('the model gives evidence again')
 
     def _complain(self, trouble: str) -> None:
-        """Log a trouble once, and after a long time again; diagnostics have it always."""
+        """Log a problem at most once per `REMINDER_S`; diagnostics always show it."""
         self._trouble = trouble
         kind, now_s = trouble.partition(': ')[0], time.monotonic()
         if now_s - self._said.get(kind, -math.inf) >= REMINDER_S:
@@ -325,7 +324,7 @@ class AgentNode(ManagedNode):
             self.get_logger().warning(f'no evidence on {self._subject!r}: {trouble}')
 
     def _worker_failed(self, error: Exception) -> None:
-        """Raise what nobody expected where it ends the process, traceback and all."""
+        """Re-raise an unexpected error in the executor, so the process exits with a traceback."""
 
         def fail() -> None:
             raise error
@@ -340,7 +339,7 @@ def _note(memory: RecalledMemory, now_s: float) -> str:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run agent_node; returns the exit code."""
+    """Run agent_node and return the exit code."""
     return program(AgentNode, 'agent_node', __doc__, JUDGE_PARAMETERS, arguments)
 
 

@@ -1,9 +1,9 @@
 """
-What a model is told: plain data and errors, in which nobody else can speak for this server.
+Tool results and errors for a model, formatted so that no text can impersonate the server.
 
-An answer that is none is an error, in words that cannot be taken for one. Names, labels, notes and
-reasons come from others. They stand in quotes, in fields that have no words of ours, and nothing in
-them is hidden.
+A failed request becomes an error that cannot be mistaken for a result. Names, labels, notes and
+reasons are untrusted. They are quoted or kept in their own fields, with invisible characters
+escaped.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ Result = dict[str, Any]
 
 def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
     """
-    Return a value of the client, or a ROS message, as plain data.
+    Convert a client value or a ROS message to plain data.
 
     Empty fields of the client's values are omitted.
 
-    :param digits: to which floats are rounded; None: they are not.
-    :param depth: of this value within the whole.
+    :param digits: decimal places for floats; None disables rounding.
+    :param depth: current nesting depth.
     """
     if isinstance(value, str):
         return visible(value, KEPT)
@@ -61,7 +61,7 @@ def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
         return plain(value.decode(errors='backslashreplace'))
     if isinstance(value, float):
         if not math.isfinite(value):
-            # JSON has no such numbers, and null would hide which one it is.
+            # JSON has no NaN or infinity, and null would not distinguish them.
             return str(value)
         return value if digits is None else round(value, digits)
     if isinstance(value, int | None):
@@ -85,9 +85,9 @@ def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
 
 async def received(asked: Awaitable[Any]) -> Any:
     """
-    Return a response, whatever its status.
+    Await a response and return it regardless of its status.
 
-    :raises ToolError: the robot is not there, or the request was invalid; in words for the model.
+    :raises ToolError: the robot is unreachable or the request is invalid; worded for the model.
     """
     try:
         return await asked
@@ -99,9 +99,9 @@ async def received(asked: Awaitable[Any]) -> Any:
 
 async def answered(asked: Awaitable[Any]) -> Any:
     """
-    Return an answer.
+    Await a response and return it if its status counts as answered.
 
-    :raises ToolError: there is none, or the question was wrong; in words for the model.
+    :raises ToolError: there is no answer or the request is invalid; worded for the model.
     """
     answer = await received(asked)
     status = getattr(answer, 'status', None)
@@ -112,13 +112,13 @@ async def answered(asked: Awaitable[Any]) -> Any:
 
 
 async def done(asked: Awaitable[Any]) -> Result:
-    """Return what became of a change; see `answered`."""
+    """Return the result of a change as plain data; see `answered`."""
     result: Result = plain(await answered(asked))
     return result
 
 
 def event(record: LogRecord) -> Result:
-    """Return a record of the event log."""
+    """Convert an event log record to plain data."""
     result: Result = {'time': record.time_ns * 1e-9}
     if record.key:
         result['key'] = plain(record.key)

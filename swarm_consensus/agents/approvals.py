@@ -1,9 +1,9 @@
 """
-The yes of a person to a change that an assistant wants.
+Human approval of changes that an assistant requests.
 
-A question is a key of the key-value store. So any computer of the swarm can answer it, and the
-store settles what came first: the answer, or the end of the time. An answer repeats the question
-to the byte, so that it counts for nothing else.
+Each question is a key in the key-value store, so any computer in the swarm can answer it, and the
+store decides whether the answer or the timeout came first. An answer repeats the question byte for
+byte, so it cannot approve anything else.
 """
 
 from __future__ import annotations
@@ -25,24 +25,24 @@ from swarm_consensus.protocols.values import value
 PREFIX = 'swarm_approvals/'
 YES = b'yes '
 NO = b'no '
-# A person reads all of it before the answer, so it has to fit on a screen.
+# A person must read the whole request, so it has to fit on one screen.
 CHARACTERS_MAX = 2000
 TOO_LATE = 'too late: it no longer waits'
 REQUEST_S = 10.0
-# A question goes by itself where its assistant has died; not before its time, though.
+# Lease margin: a question expires if its assistant dies, but not before its timeout.
 SPARE_S = 2 * REQUEST_S
 
 
 @value
 class Question:
     """
-    A change that waits for a person.
+    A change awaiting human approval.
 
-    :param asked: what is wanted, as JSON; an answer repeats it.
+    :param asked: the request as JSON; an answer repeats it.
     :param index: log index at which it was asked.
-    :param tool: that is to be called.
-    :param arguments: of the call, each as JSON without control characters.
-    :param asker: host and process of the `swarm mcp` that asks.
+    :param tool: name of the tool to call.
+    :param arguments: arguments of the call, each as JSON without control characters.
+    :param asker: host and process ID of the requesting `swarm mcp`.
     """
 
     key: str
@@ -56,9 +56,9 @@ class Question:
 
 class Approvals:
     """
-    Asks people, through the swarm.
+    Requests human approval through the swarm.
 
-    :param wait_s: how long an answer may take.
+    :param wait_s: timeout for an answer.
     """
 
     def __init__(self, swarm: AsyncioSwarmClient, wait_s: float) -> None:
@@ -68,7 +68,7 @@ class Approvals:
         self._ending: set[asyncio.Task[KeyChange]] = set()
 
     async def refusal(self, tool: str, arguments: Mapping[str, Any]) -> str:
-        """Ask for a change; return why it may not be made, in words for a model, or ''."""
+        """Request approval; return the reason for refusal, worded for a model, or ''."""
         given = {name: each for name, each in arguments.items() if each is not None}
         asked = json.dumps({'tool': tool, 'arguments': given, 'asker': self._asker}).encode()
         if len(asked) > CHARACTERS_MAX:
@@ -95,9 +95,9 @@ class Approvals:
 
     async def _answer(self, asked: bytes) -> bytes:
         """
-        Return the answer to a question; b'': none came in time.
+        Return the answer to a question, or b'' on timeout.
 
-        :raises SwarmClientError: the swarm does not take the question.
+        :raises SwarmClientError: the swarm does not accept the question.
         """
         lease = await self._swarm.grant(self._wait_s + SPARE_S, timeout=REQUEST_S)
         lease.raise_for_status()
@@ -112,7 +112,7 @@ class Approvals:
                     await self._changed(key, put.modified_index)
             return await self._take_back(key, put.modified_index)
         finally:
-            # Not awaited, as whoever asked may have been cancelled.
+            # Not awaited, because the caller may have been cancelled.
             ending = asyncio.create_task(self._swarm.revoke(lease.lease, timeout=REQUEST_S))
             self._ending.add(ending)
             ending.add_done_callback(self._ended)
@@ -120,16 +120,16 @@ class Approvals:
     def _ended(self, ending: asyncio.Task[KeyChange]) -> None:
         self._ending.discard(ending)
         if not ending.cancelled():
-            # Taken, or asyncio complains of it; the lease ends by itself in any case.
+            # Retrieve the exception so asyncio does not log it; the lease expires anyway.
             ending.exception()
 
     async def _changed(self, key: str, index: int) -> None:
-        """Wait until a key differs from what it was at a log index."""
-        # What the client returns is a generator, and has to be closed here.
+        """Wait until a key has changed since a log index."""
+        # The client returns a generator, which must be closed here.
         events: Any = self._swarm.key_events(key, from_index=index + 1)
         try:
             async for _ in events:
-                # It may only say that changes are missing.
+                # The event may only report missed changes, so read the key.
                 found = await self._swarm.get(key, timeout=REQUEST_S)
                 known = found.status is Status.DECIDED
                 if known and (found.item is None or found.item.modified_index != index):
@@ -138,7 +138,7 @@ class Approvals:
             await events.aclose()
 
     async def _take_back(self, key: str, index: int) -> bytes:
-        """End a question, after which nobody can answer it; return the answer, or b''."""
+        """Withdraw a question; return its answer, or b'' if it was not answered."""
         taken = await self._swarm.delete(key, expected_index=index, timeout=REQUEST_S)
         if taken.result is not ResultStatus.CONFLICT:
             return b''
@@ -147,7 +147,7 @@ class Approvals:
 
 async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Question]]:
     """
-    Iterate over what waits for a person: all of it, now and after each change.
+    Yield all pending questions, initially and after each change.
 
     :raises NoAnswerError: the robot does not answer.
     """
@@ -158,7 +158,7 @@ async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Questi
 
 
 async def questions_now(swarm: AsyncioSwarmClient) -> list[Question]:
-    """Return what waits for a person; see `open_questions`."""
+    """Return the pending questions; see `open_questions`."""
     return questions_in((await _read(swarm)).items)
 
 
@@ -168,7 +168,7 @@ async def _read(swarm: AsyncioSwarmClient) -> KeyRange:
 
 
 def questions_in(items: tuple[Item, ...]) -> list[Question]:
-    """Return the questions among keys that nobody has answered yet, the oldest first."""
+    """Return the unanswered questions among the items, oldest first."""
     found = [_question(item) for item in items]
     return sorted((each for each in found if each is not None), key=lambda each: each.index)
 
@@ -176,7 +176,7 @@ def questions_in(items: tuple[Item, ...]) -> list[Question]:
 async def answer(
     swarm: AsyncioSwarmClient, question: Question, yes: bool, timeout: float = REQUEST_S
 ) -> str:
-    """Answer a question as it was read; return why that was not possible, or ''."""
+    """Answer a question if it is unchanged; return the reason for failure, or ''."""
     put = await swarm.put(
         question.key,
         (YES if yes else NO) + question.asked,
@@ -192,7 +192,7 @@ async def answer(
 
 
 def _question(item: Item) -> Question | None:
-    """Return what stands in a key; None: that is an answer, or nothing that `swarm mcp` wrote."""
+    """Parse a question; return None for an answer or a value not written by `swarm mcp`."""
     try:
         asked = json.loads(item.value)
         tool, arguments, asker = asked['tool'], asked['arguments'], asked['asker']
@@ -211,5 +211,5 @@ def _question(item: Item) -> Question | None:
 
 
 def _shown(given: Any) -> str:
-    # In quotes and in one line, so that a text can end nowhere but where it ends.
+    # Quote the value on one line, so that it cannot pose as another field.
     return visible(json.dumps(given, ensure_ascii=False))

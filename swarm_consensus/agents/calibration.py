@@ -1,14 +1,14 @@
 """
-How much the answers of a language model are worth, learnt from examples with known answers.
+Calibration of a language model's answers from labelled examples.
 
 The log-likelihood of label k is a * log p_k + b_k: temperature scaling with a bias for each label
 (Alexandari et al., Maximum Likelihood with Bias-Corrected Calibration is Hard-To-Beat at Label
-Shift Adaptation, ICML 2020). It has few numbers to learn, and still corrects a model that prefers a
-label. All labels weigh alike, so how often each is among the examples does not matter, and the
+Shift Adaptation, ICML 2020). It has few parameters but still corrects a model that prefers one
+label. All labels have equal weight, so their frequency in the examples does not matter and the
 result is a likelihood.
 
-Where examples are few, the fit stays cautious: for each label, one more example counts whose answer
-may have been any (Laplace's rule of succession).
+To keep the fit conservative with few examples, each label gets one pseudo-example with a uniformly
+distributed answer (Laplace's rule of succession).
 """
 
 from __future__ import annotations
@@ -23,9 +23,9 @@ from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 
-# Of an answer, so much is spread over all labels: no model is ever quite sure.
+# Fraction of each answer that is spread over all labels, since no model is certain.
 DOUBT = 0.5
-# Holds the biases, which only count against each other, and ends the fit where answers are few.
+# Regularizes the biases, which are only relative, and ensures convergence with little data.
 RIDGE = 1e-3
 STEPS_MAX = 100
 HALVINGS_MAX = 30
@@ -35,10 +35,10 @@ TOLERANCE = 1e-9
 @value
 class Calibration:
     """
-    From what a model answers to evidence.
+    Mapping from a model's answers to evidence.
 
-    :param scale: how much its answers count; 1: as they are.
-    :param biases: added to the log-likelihood of each label; empty: none.
+    :param scale: weight of the answers; 1 leaves them unchanged.
+    :param biases: added to the log-likelihood of each label; empty for no bias.
     """
 
     scale: float = 1.0
@@ -46,38 +46,38 @@ class Calibration:
 
     def log_likelihood(self, shares: Floats) -> Floats:
         """
-        Return the natural-log likelihood of each label, scaled so that their exponentials sum to 1.
+        Return the natural-log likelihood of each label, normalized so the likelihoods sum to 1.
 
-        :param shares: of the answers, shape (..., labels), with sum 1.
+        :param shares: answer probabilities, shape (..., labels), summing to 1.
         """
         return log_softmax(self.scale * doubted(shares) + (np.array(self.biases or 0.0)))
 
 
-# Without examples: among two labels, one gets 0.75 at most.
+# Default without examples: with two labels, the maximum probability is 0.75.
 UNCALIBRATED = Calibration()
 
 
 def doubted(shares: Floats) -> Floats:
-    """Return the natural logarithm of shares, with doubt; finite."""
+    """Return the natural log of the shares, smoothed by `DOUBT` so that it is finite."""
     return np.asarray(np.log((1.0 - DOUBT) * shares + DOUBT / shares.shape[-1]))
 
 
 def fit(shares: Floats, truth: Sequence[int]) -> Calibration:
     """
-    Return the calibration under which the examples are likeliest.
+    Return the calibration that maximizes the likelihood of the examples.
 
-    :param shares: of the answers, shape (examples, labels).
+    :param shares: answer probabilities, shape (examples, labels).
     :param truth: index of the true label of each example.
     """
     labels = shares.shape[1]
     every = np.arange(labels)
-    # Each label once with each answer.
+    # Append one pseudo-example for each pair of label and answer.
     answers = np.concatenate([doubted(shares), np.tile(doubted(np.eye(labels)), (labels, 1))])
     true = np.concatenate([np.asarray(truth, np.intp), np.repeat(every, labels)])
     counts = np.bincount(truth, minlength=labels) + 1.0
     weights = 1.0 / counts[true]
     weights[len(truth) :] /= labels
-    # The number behind label k is features[:, k] @ (scale, *biases).
+    # The logit of label k is features[:, k] @ (scale, *biases).
     biases = np.broadcast_to(np.eye(labels), (len(true), labels, labels))
     features = np.concatenate([answers[:, :, None], biases], axis=2)
     found = _newton(features, true, weights)

@@ -1,8 +1,7 @@
 """
-The cameras of robots: topics with pictures in the namespace of the robot, or to which its nodes
-subscribe.
+Access to robot cameras: image topics in a robot's namespace or subscribed to by its nodes.
 
-A camera is listened to for one picture, so it costs the network nothing while nobody looks.
+Each subscription lasts for one image, so an idle camera causes no network traffic.
 """
 
 from __future__ import annotations
@@ -26,28 +25,28 @@ from swarm_consensus.perception.errors import Problems
 from swarm_consensus.protocols.values import value
 
 COMPRESSED = '/compressed'
-# Distances are compressed into what no picture is.
+# Compressed depth data is not a regular image format.
 NO_PICTURES = ('/compressedDepth',)
-# Who looks without a choice wants to see what the robot sees, and not these.
+# Rank these topics last: the default camera should show the robot's normal view.
 LAST = ('depth', 'detections_image')
-# To hear of the topics of a robot.
+# Timeout for discovering a robot's topics.
 FIND_S = 5.0
 LOOK_S = 0.05
 
 
 class CameraError(Exception):
-    """There is no such camera, or no picture came; the text is for people and models."""
+    """The camera does not exist or sent no image; the message is for users and models."""
 
 
 @value
 class Shot:
     """
-    A picture as it came.
+    An image as received from a camera.
 
-    :param robot: its namespace, without the slash before it.
-    :param camera: name of the topic below that, without `/compressed`.
-    :param others: cameras that the robot has as well.
-    :param data: the message, serialized.
+    :param robot: robot namespace, without the leading slash.
+    :param camera: topic name relative to the namespace, without `/compressed`.
+    :param others: the robot's other cameras.
+    :param data: the serialized message.
     """
 
     robot: str
@@ -58,9 +57,9 @@ class Shot:
 
     def pixels(self) -> Pixels:
         """
-        Return the picture.
+        Decode the image.
 
-        :raises FrameError: it is none that can be read.
+        :raises FrameError: the image cannot be decoded.
         """
         return pixels_from_serialized(self.kind, self.data)
 
@@ -70,11 +69,11 @@ class Cameras(ClientMethods):
 
     def look(self, robot: str, camera: str, timeout: float) -> PollingFuture[Shot]:
         """
-        Return the next picture of a camera.
+        Return the next image from a camera.
 
-        :param robot: '': the one that the client asks.
-        :param camera: '': the first one.
-        :param timeout: for the picture, s.
+        :param robot: robot name; '' selects the client's robot.
+        :param camera: camera name; '' selects the first camera.
+        :param timeout: time to wait for the image, s.
         :raises CameraError: when awaited.
         """
         return self._play(_look, robot, camera, timeout)
@@ -131,10 +130,10 @@ def cameras_of_robot(
     namespace: str, topics: Iterable[tuple[str, str]], heard: Iterable[str]
 ) -> dict[str, str]:
     """
-    Return the topics with pictures of a robot by the names of its cameras, the best first.
+    Return a robot's image topics by camera name, best first.
 
-    :param topics: names and types of topics that somebody publishes.
-    :param heard: topics to which nodes of the robot subscribe; drivers may publish anywhere.
+    :param topics: names and types of the topics that have a publisher.
+    :param heard: topics that the robot's nodes subscribe to; drivers may use any namespace.
     """
     found: dict[str, str] = {}
     kinds = {type_name(Image), type_name(CompressedImage)}
@@ -145,7 +144,8 @@ def cameras_of_robot(
         if kind not in kinds or topic.endswith(NO_PICTURES):
             continue
         if topic.startswith(own) or camera in known:
-            # A compressed one comes behind its like in this order, and is a tenth of it on a radio.
+            # The compressed topic sorts after the raw one and replaces it, using a tenth of the
+            # bandwidth.
             found[camera.removeprefix(own)] = topic
 
     def rank(camera: str) -> tuple[bool, bool, bool]:
@@ -165,7 +165,7 @@ def _heard(node: Node, namespace: str) -> set[str]:
             try:
                 topics = node.get_subscriber_names_and_types_by_node(name, where)
             except NodeNameNonExistentError:
-                continue  # gone since
+                continue  # the node has exited
             heard |= {topic for topic, _ in topics}
     return heard
 

@@ -1,8 +1,8 @@
 """
-The endpoint of a language model, over HTTP.
+HTTP client for a language model endpoint.
 
-A request ends in time whatever the other side does, and at once when the node stops. No text from
-here has the key in it.
+A request always ends within its timeout, and immediately when the node stops. Error messages never
+contain the API key.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ CONNECT_S = 5.0
 ANSWER_BYTES_MAX = 4_000_000
 INVALID_REQUEST = (400, 422)
 FORBIDDEN = 403
-# Retries of one request after a Retry-After header.
+# Maximum retries of one request after a Retry-After header.
 RETRIES_MAX = 2
-# A wrong Retry-After header must not silence the judge until its restart.
+# A bad Retry-After header must not disable the judge until a restart.
 RETRY_AFTER_MAX_S = 3600.0
 CLOSED = 'the node has stopped'
 
 
 def read_key(variable: str, file: str, environment: Mapping[str, str] = os.environ) -> str:
     """
-    Return the API key; '' where there is none.
+    Return the API key, or '' if none is configured.
 
-    :param variable: name of an environment variable; '': see `file`.
-    :param file: path of a file; '': there is none.
-    :raises ValueError: both are given, or there is no key that could be sent.
+    :param variable: name of an environment variable; '' to use `file`.
+    :param file: path of a key file, or ''.
+    :raises ValueError: both are given, or the key is missing or invalid.
     """
     if variable and file:
         raise ValueError('key_variable and key_file are both set: leave one of them out')
@@ -60,11 +60,11 @@ def read_key(variable: str, file: str, environment: Mapping[str, str] = os.envir
 
 class Endpoint:
     """
-    Sends requests, one at a time.
+    HTTP client that sends one request at a time.
 
-    :param url: http or https.
-    :param key: sent as a bearer token; '': none.
-    :param timeout_s: for one request and its answer; also the longest wait for a retry.
+    :param url: http or https URL.
+    :param key: bearer token; '' sends none.
+    :param timeout_s: timeout of one request; also the maximum wait before a retry.
     """
 
     def __init__(self, url: str, key: str, timeout_s: float) -> None:
@@ -73,7 +73,7 @@ class Endpoint:
         self._kind = HTTPSConnection if parts.scheme == 'https' else HTTPConnection
         self._host, self._port = parts.hostname, parts.port
         self._path = parts.path + (f'?{parts.query}' if parts.query else '')
-        # A query may have a secret in it, too.
+        # Omit the query, which may also contain a secret.
         self.name = f'{parts.scheme}://{parts.netloc}'
         self._key = key
         self._timeout_s = timeout_s
@@ -82,28 +82,28 @@ class Endpoint:
         self._closed = threading.Event()
         self._expired = False
         self._number = 0
-        # The end of the pause that Retry-After has asked for, and the error that came with it.
+        # End of the Retry-After delay, and the error that accompanied it.
         self._retry_at_s, self._refusal = 0.0, ''
 
     def open(self) -> None:
-        """Take requests again."""
+        """Accept requests again."""
         with self._lock:
             self._closed.clear()
 
     def close(self) -> None:
-        """End the request under way, and take none; from any thread."""
+        """Abort the request in flight and reject new ones; thread-safe."""
         with self._lock:
             self._closed.set()
             self._hang_up()
 
     def post(self, body: bytes) -> bytes:
         """
-        Send a request, and return the body of the answer.
+        Send a request and return the response body.
 
-        Nothing is sent before the time that a Retry-After header has named.
+        Nothing is sent until any Retry-After delay has passed.
 
-        :param body: JSON.
-        :raises EndpointError: there is none.
+        :param body: request body as JSON.
+        :raises EndpointError: the request failed.
         """
         deadline_s = time.monotonic() + self._timeout_s
         for _ in range(1 + RETRIES_MAX):
@@ -147,7 +147,7 @@ class Endpoint:
                 self._socket = None
             connection.close()
         if self._closed.is_set() or self._expired:
-            # What came before the end may look whole.
+            # A truncated response may look complete.
             raise self._failure(TimeoutError())
         return response, answer
 
@@ -167,20 +167,20 @@ class Endpoint:
 
     def _expire(self, number: int) -> None:
         with self._lock:
-            # The alarm of a request may come just when that has ended.
+            # The timer may fire just after its request has finished.
             if number == self._number:
                 self._expired = True
                 self._hang_up()
 
     def _hang_up(self) -> None:
-        """Wake the thread that waits for the other side."""
+        """Shut down the socket to wake the thread that is blocked on it."""
         if self._socket is None:
             return
         try:
-            # Not that of TLS, which would change what the other thread is using.
+            # Bypass the TLS shutdown, which would modify state that the other thread uses.
             socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
         except OSError:
-            self._socket = None  # it has ended by itself
+            self._socket = None  # already closed
 
     def _failure(self, error: Exception) -> EndpointError:
         if self._closed.is_set():
@@ -193,7 +193,7 @@ class Endpoint:
         return EndpointError(f'{self.name} cannot be reached: {why}')
 
     def _error_message(self, answer: bytes) -> bytes:
-        """Return what an endpoint says of an error, without the key."""
+        """Return the endpoint's error message with the API key redacted."""
         try:
             said = msgspec.json.decode(answer)['error']
             text = str(said['message'] if isinstance(said, dict) else said).encode()
@@ -212,19 +212,19 @@ def _suspects(status: int, message: bytes) -> list[str]:
 
 
 def _retry_after_s(response: HTTPResponse) -> float | None:
-    """Return the pause that a response asks for (RFC 9110, 10.2.3); None: no valid header."""
+    """Return the Retry-After delay (RFC 9110, 10.2.3), or None if missing or invalid."""
     header = response.getheader('Retry-After', '').strip()
     if header.replace('.', '', 1).isdecimal():
         return float(header)
     until_s = _http_date_s(header)
     if until_s is None:
         return None
-    # Prefer the clock of the server, since that of a robot may be wrong.
+    # Prefer the server's clock, since the robot's may be wrong.
     return until_s - (_http_date_s(response.getheader('Date', '')) or time.time())
 
 
 def _http_date_s(text: str) -> float | None:
-    """Return an HTTP date in seconds since the epoch; None: it is invalid."""
+    """Return an HTTP date in seconds since the epoch, or None if it is invalid."""
     try:
         date = parsedate_tz(text)
         return None if date is None else float(mktime_tz(date))

@@ -1,4 +1,4 @@
-"""Examples with known answers, by which a language model is calibrated; a file in YAML."""
+"""Reader for YAML files of labelled examples that calibrate a language model."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ KEYS = ('notes', 'picture', 'answer')
 @value
 class Example:
     """
-    A case with its answer.
+    A case with its known answer.
 
-    :param picture: a JPEG or PNG; None: there is none.
+    :param picture: path of a JPEG or PNG file, or None.
     """
 
     notes: tuple[str, ...]
@@ -31,8 +31,8 @@ def read_examples(path: Path, labels: Sequence[str]) -> tuple[Example, ...]:
     """
     Read a file of examples.
 
-    :param labels: the answers that there are.
-    :raises SwarmFileError: with everything that is wrong with it.
+    :param labels: the valid answers.
+    :raises SwarmFileError: the file is invalid; lists all problems.
     """
     shown = str(path)
     tree, problems = parse(read_text(path, shown, KIND), shown, KIND)
@@ -53,7 +53,7 @@ class _Reader:
         self._problems = problems
 
     def example(self, tree: Tree) -> Example:
-        """Return an example; what is wrong with it is noted."""
+        """Parse one example and record its problems."""
         if not isinstance(tree, Fields):
             self._note(tree, f'must be a mapping with {listed(KEYS)}')
             return Example((), None, '')

@@ -1,4 +1,4 @@
-"""What an assistant may change, as swarm.yaml says it: tools by name, and for what."""
+"""Permissions from swarm.yaml: the tools an assistant may use, and on which names."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from swarm_consensus.protocols.names import folded
 
 class Grants:
     """
-    The changes that are granted.
+    The changes that an assistant is allowed to make.
 
     :param granted: names of tools, such as `stop_robots`, or `propose:target`, which also grants
         subjects below it, such as `target/7`.
-    :param confirmed: likewise, those that a person has to confirm each time; also where `granted`
-        names them, too. These cover any spelling of a name, but grant only the exact one.
+    :param confirmed: grants in the same format that need human approval each time, even if also in
+        `granted`. They require approval for any spelling of a name, but grant only the exact one.
     """
 
     def __init__(self, granted: Iterable[str] = (), confirmed: Iterable[str] = ()) -> None:
@@ -24,9 +24,9 @@ class Grants:
 
     def refusal(self, tool: str, name: str = '') -> str:
         """
-        Return why a change is not granted; '' where it is.
+        Return why a change is not granted, or '' if it is.
 
-        :param name: of what is to be changed.
+        :param name: name of the object to change.
         """
         if _named(self._granted, tool, name):
             return ''
@@ -37,7 +37,7 @@ class Grants:
         )
 
     def needs_yes(self, tool: str, name: str = '') -> bool:
-        """Return whether a granted change waits for the yes of a person."""
+        """Return whether a granted change needs human approval."""
         path = _folded_path(name)
         for rule in self._confirmed:
             confirmed, _, below = rule.partition(':')

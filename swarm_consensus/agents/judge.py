@@ -1,4 +1,4 @@
-"""Asks a language model several times, and makes one distribution over the labels of it."""
+"""Queries a language model repeatedly and combines the answers into a label distribution."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from swarm_consensus.agents.question import Case, Question
 from swarm_consensus.agents.replies import AnswerError, read_shares
 
 Floats = NDArray[np.float64]
-# Request parameters that some endpoints refuse, and that a judge can do without.
+# Optional request parameters that some endpoints reject.
 OPTIONAL_PARAMETERS = ('logprobs', 'max_tokens', 'temperature')
 
 
 class EndpointError(Exception):
     """
-    The endpoint gives no answer; the text says why.
+    The request to the endpoint failed; the message gives the reason.
 
     :param refused: which of `OPTIONAL_PARAMETERS` may be the cause, the most likely first.
     """
@@ -31,12 +31,12 @@ class EndpointError(Exception):
 
 class Judge:
     """
-    Judges cases by one question.
+    Classifies cases by asking a model one question.
 
-    :param asks: how often the model is asked for one judgement, >= 1.
-    :param fields: of each request, in place of ours; None takes one out.
-    :param post: sends the body of a request and returns that of the response; raises EndpointError.
-    :ivar unsupported: the parameters that the endpoint has refused; requests avoid them.
+    :param asks: number of requests per judgement, >= 1.
+    :param fields: request fields that override the defaults; a None value removes the field.
+    :param post: sends a request body and returns the response body; raises EndpointError.
+    :ivar unsupported: parameters that the endpoint has rejected; later requests omit them.
     """
 
     def __init__(
@@ -51,12 +51,12 @@ class Judge:
 
     def judge(self, case: Case) -> Floats:
         """
-        Return how much of its answers stands behind each label, shape (labels,), with sum 1.
+        Return each label's share of the answers, shape (labels,), summing to 1.
 
-        What was no answer stands behind all labels alike.
+        Invalid answers are spread evenly over all labels.
 
-        :raises EndpointError: the endpoint gives none.
-        :raises AnswerError: no answer names a label; the error is that of the last.
+        :raises EndpointError: a request failed.
+        :raises AnswerError: no answer names a label; the last error is raised.
         """
         labels = self._question.labels
         total = np.zeros(len(labels))
@@ -77,7 +77,7 @@ class Judge:
         return np.asarray(total + (1.0 - total.sum()) / len(labels))
 
     def _ask(self, case: Case) -> bytes:
-        """Send the request; after a refusal, send it again without the refused parameter."""
+        """Send the request; if a parameter is rejected, retry without it."""
         body = self._question.request(case, self._turn) | self._fields
         body = {name: field for name, field in body.items() if field is not None}
         if not body.get('logprobs'):
@@ -93,13 +93,13 @@ class Judge:
                     raise
                 avoided += (suspects[0],)
             else:
-                # Only an answer shows that the parameters were the cause.
+                # Only a successful retry confirms that these parameters were the cause.
                 self.unsupported = avoided
                 return answer
 
 
 def _without(body: dict[str, Any], parameters: Sequence[str]) -> dict[str, Any]:
-    """Return a request without some parameters; the token limit moves to its newer name."""
+    """Return a request without the given parameters; `max_tokens` is renamed instead."""
     request = {name: field for name, field in body.items() if name not in parameters}
     if 'logprobs' in parameters:
         request.pop('top_logprobs', None)

@@ -1,4 +1,4 @@
-"""A judge that learns from examples how much its answers are worth."""
+"""A judge that calibrates its answers on examples."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ Floats = NDArray[np.float64]
 
 
 class UselessAnswersError(Exception):
-    """The model is wrong more often than one that guesses."""
+    """The model performs worse than random guessing."""
 
 
 class CalibratedJudge:
     """
-    Gives evidence; asks all examples first.
+    Judge that calibrates on all examples before it provides evidence.
 
     :param examples: cases, each with the index of its label.
-    :ivar right: examples that the model has judged rightly.
+    :ivar right: number of examples that the model classified correctly.
     """
 
     def __init__(self, judge: Judge, labels: int, examples: Sequence[tuple[Case, int]]) -> None:
@@ -42,21 +42,21 @@ class CalibratedJudge:
 
     @property
     def ready(self) -> bool:
-        """Return whether all examples are judged."""
+        """Return whether all examples have been judged."""
         return self._calibration is not None
 
     def learn(self) -> None:
         """
-        Ask the examples; after an error it goes on where it was.
+        Query the model on the examples; after an error, the next call resumes.
 
-        :raises EndpointError: the endpoint gives no answer.
+        :raises EndpointError: a request failed.
         """
         for case, label in self._examples[self.learned :]:
             try:
                 shares = self._judge.judge(case)
                 self.right += int(shares.argmax()) == label
             except AnswerError:
-                # As it counts later on: for nothing.
+                # An invalid answer carries no evidence, as in normal operation.
                 shares = np.full(self._labels, 1.0 / self._labels)
             self._shares.append(shares)
         if not self.ready:
@@ -65,11 +65,11 @@ class CalibratedJudge:
 
     def log_likelihood(self, case: Case) -> Floats:
         """
-        Return the evidence on a case: natural log, shape (labels,).
+        Return the natural-log likelihood of each label for a case, shape (labels,).
 
-        :raises EndpointError: the endpoint gives no answer.
+        :raises EndpointError: a request failed.
         :raises AnswerError: no answer names a label.
-        :raises UselessAnswersError: its answers are no evidence.
+        :raises UselessAnswersError: the model performs worse than guessing.
         """
         assert self._calibration is not None, 'learn comes first'
         if self._calibration.scale <= 0.0:

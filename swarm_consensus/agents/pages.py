@@ -1,8 +1,8 @@
 """
-Keeps answers to assistants below a size limit, and says what they leave out.
+Pagination and truncation that keep answers to assistants below a size limit.
 
-A list ends between two entries, with a cursor for the rest. Only a value that is too large by
-itself is shortened.
+A list is split between entries, with a cursor for the rest. Only a value that exceeds the limit by
+itself is truncated.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ def page(name: str, entries: Iterable[tuple[Position, Any]], more: bool = False)
     """
     Return the first entries that fit into an answer.
 
-    :param name: of the list in the answer; its cursors are valid for no other list.
-    :param entries: plain data, each with the position from which to continue after it.
-    :param more: further entries follow these.
+    :param name: name of the list in the answer; cursors are valid only for this list.
+    :param entries: plain data entries, each with the position at which to resume after it.
+    :param more: whether more entries follow.
     """
     taken: list[tuple[Position, Any]] = []
     left_out = []
@@ -61,9 +61,9 @@ def cursor_at(name: str, position: Position) -> str:
 
 def position_of(name: str, cursor: str, start: Position) -> Position:
     """
-    Return the position that a cursor stands for, or `start` for an empty cursor.
+    Return the position encoded in a cursor, or `start` for an empty cursor.
 
-    :raises ToolError: it is no cursor of this list.
+    :raises ToolError: the cursor is invalid for this list.
     """
     if not cursor:
         return start
@@ -81,7 +81,7 @@ def position_of(name: str, cursor: str, start: Position) -> Position:
 
 
 def noted(result: Result, *left_out: str) -> Result:
-    """Return an answer with further notes on what it leaves out."""
+    """Return an answer with additional notes about omitted content."""
     notes = list(dict.fromkeys((*result.get('left_out', ()), *left_out)))
     return result | {'left_out': notes} if notes else result
 
@@ -106,7 +106,7 @@ def _size(value: Any) -> int:
 
 
 def _shortened(value: Any, size_max: int) -> Any:
-    """Cut all long texts and lists in a value to the same length, until it fits."""
+    """Truncate all long strings and lists in a value to a common length until it fits."""
     shorter, length = value, size_max
     while _size(shorter) > size_max and length:
         length //= 2

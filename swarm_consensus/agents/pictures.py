@@ -1,4 +1,4 @@
-"""Pictures of cameras as language models take them: JPEG, and no larger than they look at."""
+"""JPEG encoding and downscaling of camera images for language models."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ import io
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.thumbnails import image_of
 
-# Most models look at no more, and assistants refuse large answers.
+# Most models use no higher resolution, and assistants reject large answers.
 SIDE_MAX = 1024
 QUALITY = 85
 
 
 def jpeg(pixels: Pixels, side_max: int = SIDE_MAX) -> tuple[bytes, tuple[int, int]]:
     """
-    Return a picture as JPEG, with its width and height there.
+    Return an image as JPEG, with the resulting width and height.
 
-    :param side_max: of its longer side, pixels.
+    :param side_max: maximum length of the longer side, pixels.
     """
     image = image_of(pixels)
     image.thumbnail((side_max, side_max))

@@ -1,7 +1,7 @@
 """
-Reads the answer of a language model: how much of it stands behind each option, and nothing else.
+Parser that reduces a language model's reply to a probability for each option.
 
-Whatever a model was talked into saying, what comes out is a share for each option, or an error.
+Even after a prompt injection, the only possible results are a share per option or an error.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ import msgspec
 
 from swarm_consensus.protocols.values import value
 
-# Of an answer, in errors.
+# Maximum length of a reply quoted in an error message.
 SHOWN_CHARACTERS_MAX = 100
-# With this probability on the marks, the first token decides, whatever text follows.
+# If the marks have this total probability, the first token decides, whatever text follows.
 DECISIVE_SHARE = 0.5
-# Below this, the marks are noise among the tokens of a model that meant to say something else.
+# Below this total probability, the marks are noise: the model meant something else.
 USABLE_SHARE = 0.1
 _WORD = re.compile(r'[^\W_]+')
 _AROUND = re.compile(r'[\W_]+')
@@ -28,7 +28,7 @@ _OPENINGS = (['the', 'answer', 'is'], ['answer'])
 
 
 class AnswerError(Exception):
-    """The model has answered with something other than an option; the text says with what."""
+    """The model's reply is not one of the options; the message quotes it."""
 
 
 @value
@@ -52,7 +52,7 @@ class _Logprobs:
 @value
 class _Message:
     content: str | None = None
-    # Endpoints use either name for the text of a model that thinks first.
+    # Endpoints use either field name for the output of a reasoning model.
     reasoning: object = None
     reasoning_content: object = None
 
@@ -71,11 +71,11 @@ class _Completion:
 
 def read_shares(body: bytes, marks: str, options: Sequence[str]) -> list[float]:
     """
-    Return the share of each option, 0..1; what is missing to 1 stands behind none.
+    Return the share of each option, 0..1; any remainder belongs to no option.
 
-    :param body: of the response to `Question.request`.
-    :param marks: one for each option.
-    :raises AnswerError: it is no answer to the question.
+    :param body: body of the response to `Question.request`.
+    :param marks: one mark per option.
+    :raises AnswerError: the reply does not answer the question.
     """
     try:
         completion = msgspec.json.decode(body, type=_Completion)
@@ -103,7 +103,7 @@ def read_shares(body: bytes, marks: str, options: Sequence[str]) -> list[float]:
 
 
 def shown(text: bytes) -> str:
-    """Return what people are shown of a text from outside."""
+    """Return a short, printable excerpt of an untrusted text."""
     line = ' '.join(text[: 4 * SHOWN_CHARACTERS_MAX].decode(errors='replace').split())
     line = ''.join(character for character in line if character.isprintable())
     cut = len(line) > SHOWN_CHARACTERS_MAX
@@ -131,7 +131,7 @@ def _chosen(text: str, marks: str, options: Sequence[str]) -> int | None:
 
 
 def _named(text: str, marks: str, options: Sequence[str]) -> int | None:
-    """Return the option that a text names, and no other word with it."""
+    """Return the option that a text names, provided it contains no other words."""
     words = _WORD.findall(text.casefold())
     for opening in _OPENINGS:
         if words[: len(opening)] == opening and len(words) > len(opening):
@@ -146,7 +146,7 @@ def _named(text: str, marks: str, options: Sequence[str]) -> int | None:
 
 
 def _why_none(text: str, marks: str, options: Sequence[str], *, cut: bool) -> str:
-    """Say why a text is no answer."""
+    """Explain why a text is not a valid answer."""
     said = shown(text.encode())
     first, *rest = _WORD.findall(text.casefold()) or ['']
     if rest and rest in [_WORD.findall(option.casefold()) for option in options]:
@@ -166,7 +166,7 @@ def _bare(token: str) -> str:
 
 
 def _graded(candidates: Sequence[_Candidate], marks: str) -> list[float]:
-    """Return the share of each mark among what the model might have said in its place."""
+    """Return the probability of each mark among the candidates for one token."""
     shares = dict.fromkeys(marks, 0.0)
     for candidate in candidates:
         mark = _bare(candidate.token)

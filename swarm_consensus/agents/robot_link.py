@@ -13,7 +13,7 @@ from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
 
 class RobotLink:
     """
-    Opens a client, and tries again at each call until the robot is found. Use it by `async with`.
+    Async context manager that opens a client, retrying on each call until the robot is found.
 
     :param swarm: a client that is not open yet.
     """

@@ -1,4 +1,4 @@
-"""The server by which an assistant gets the tools: Model Context Protocol, over stdio or HTTP."""
+"""Model Context Protocol server that exposes the tools to an assistant over stdio or HTTP."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ READS = (
     *('swarm_status', 'read_decisions', 'read_objects', 'read_tasks', 'read_missions'),
     *('recall', 'read_events', 'look'),
 )
-# Arguments that are sent as JSON, whose escapes carry any character.
+# Arguments sent as JSON, which can escape any character.
 JSON_ARGUMENTS = ('given', 'payload')
 INSTRUCTIONS = """\
 These tools speak to a swarm of robots that decide together. Its answers say how firm they are: what
@@ -40,12 +40,12 @@ An answer with `left_out` or `more: true` is incomplete; pass its `cursor` to re
 
 
 class SwarmServer(MCPServer[None]):
-    """A server that tells a model which has called a tool wrongly how it is called."""
+    """MCP server that answers an invalid tool call with the correct usage."""
 
     async def call_tool(
         self, name: str, arguments: dict[str, Any], context: Context[None, Any] | None = None
     ) -> CallToolResult | InputRequiredResult:
-        """Call a tool, if there is one that takes these arguments."""
+        """Validate the tool name and arguments, then call the tool."""
         try:
             return await self._call(name, arguments, context)
         except ToolError as error:
@@ -66,7 +66,7 @@ class SwarmServer(MCPServer[None]):
             try:
                 return await super().call_tool(name, arguments, context)
             except ToolError as error:
-                # Of pydantic, where the types are wrong.
+                # Pydantic validation errors, present if argument types are wrong.
                 found = getattr(error.__cause__, 'errors', None)
                 if found is None:
                     raise
@@ -81,9 +81,9 @@ def make_server(
     swarm: AsyncioSwarmClient, grants: Grants, approvals: Approvals, link: RobotLink | None = None
 ) -> MCPServer[None]:
     """
-    Return a server with the tools of a swarm.
+    Create a server that exposes the swarm tools.
 
-    :param link: opens the client; None: it is open already.
+    :param link: opens the client; None if it is already open.
     """
     server = SwarmServer('swarm', instructions=INSTRUCTIONS, log_level=None)
     tools = SwarmTools(swarm)
@@ -99,7 +99,7 @@ def make_server(
 def _served(
     tool: Callable[..., Awaitable[Any]], link: RobotLink | None
 ) -> Callable[..., Awaitable[Any]]:
-    """Return a tool that waits for the robot, and whose answer has a bounded size."""
+    """Wrap a tool so that it waits for the robot and limits the size of its result."""
 
     @wraps(tool)
     async def served(**arguments: Any) -> Any:
@@ -114,7 +114,7 @@ def _served(
 def _guarded(
     change: Callable[..., Awaitable[Result]], grants: Grants, approvals: Approvals
 ) -> Callable[..., Awaitable[Result]]:
-    """Return a tool that does nothing unless it is granted, whatever the model was told."""
+    """Wrap a tool so that it runs only if granted, regardless of the model's prompt."""
     tool = change.__name__
     named_by = CHANGES[tool]
 
@@ -134,7 +134,7 @@ def _guarded(
 
 def _as_received(arguments: dict[str, Any]) -> dict[str, Any]:
     """
-    Return arguments as the robot will understand them: rules and people must judge those.
+    Normalize arguments as the robot will, so that grants and approvals check the same values.
 
     :raises ToolError: a text cannot be sent unchanged.
     """

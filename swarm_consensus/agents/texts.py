@@ -1,19 +1,18 @@
-"""Texts of others, shown so that nothing in them can hide or pass for something else."""
+"""Escaping of untrusted text, so that it cannot hide content or pose as other output."""
 
 from __future__ import annotations
 
 from swarm_consensus.protocols.json_text import json_text
 
-# Lines are lines in JSON, too, and some languages cannot be written without the two joiners.
+# Keep line breaks and tabs, and the two joiners that some languages require.
 KEPT = '\n\t\u200c\u200d'
 
 
 def visible(text: str, kept: str = '') -> str:
     """
-    Return a text with escapes for what moves a cursor, sets colours, turns the direction of
-    writing or cannot be seen at all.
+    Escape characters that move the cursor, set colours, change the text direction or are invisible.
 
-    :param kept: characters that stay as they are all the same.
+    :param kept: characters to leave unescaped.
     """
     return ''.join(
         char if char.isprintable() or char in kept else char.encode('unicode_escape').decode()
@@ -22,5 +21,5 @@ def visible(text: str, kept: str = '') -> str:
 
 
 def quoted(text: str) -> str:
-    """Return what others wrote for use among our own words: one line in quotes."""
+    """Quote untrusted text on one line for use in a message."""
     return json_text(text)

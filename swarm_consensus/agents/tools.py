@@ -1,9 +1,8 @@
 """
-The tools of an assistant: each public method of `SwarmTools` is one, and its docstring is what the
-model reads.
+Assistant tools: each public method of `SwarmTools` is a tool, and the model reads its docstring.
 
-Whether a change is granted is checked before it comes here (`server.py`). What others wrote
-goes into answers by `plain` and `quoted` alone (`answers.py`).
+`server.py` checks grants before a tool is called. Untrusted text enters answers only through
+`plain` and `quoted` (`answers.py`).
 """
 
 from __future__ import annotations
@@ -27,27 +26,27 @@ from swarm_consensus.client.mission_pages import MissionPages
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.protocols.json_text import json_text
 
-# Decisions in force are gathered for so long.
+# Time spent collecting the current decisions.
 GATHER_S = 1.0
-# For a camera to send a picture; a slow one sends one a second.
+# Timeout for a camera image; slow cameras send one per second.
 PICTURE_S = 10.0
 
 
 class SwarmTools:
     """
-    What an assistant can do with a swarm.
+    The tools that an assistant can use on a swarm.
 
-    :param swarm: a client that is connected.
+    :param swarm: a connected client.
     """
 
     def __init__(self, swarm: AsyncioSwarmClient) -> None:
         self._swarm = swarm
         self._cameras = cameras_of(swarm)
 
-    # -- to read ----------------------------------------------------------------------------------
+    # -- read-only tools ---------------------------------------------------------------------------
 
     async def swarm_status(self) -> Result:
-        """Tell which robots are there, who leads, and whether enough are in reach to decide."""
+        """Report which robots are alive, which one leads, and whether they have a quorum."""
         status = await answered(self._swarm.status())
         peers = [{'robot': plain(peer.robot), 'alive': peer.alive} for peer in status.peers]
         return {
@@ -63,7 +62,7 @@ class SwarmTools:
 
     async def read_decisions(self, subject: str = '', cursor: str = '') -> Result:
         """
-        Read what the swarm has decided, with who stood behind it.
+        Read the swarm's decisions and the robots that supported them.
 
         Args:
             subject: what it is about, such as `sign`; empty: all decisions in force.
@@ -74,7 +73,7 @@ class SwarmTools:
             reading = await answered(self._swarm.read(subject))
             return _by_name('decisions', {x.subject: x for x in reading.decisions}, after)
         found, left_out = await self._committed()
-        # Decisions of the other levels are not in the log; the robot publishes the recent ones.
+        # Decisions of other levels are not in the log; the robot publishes the recent ones.
         with suppress(TimeoutError):
             async with asyncio.timeout(GATHER_S):
                 async for decision in self._swarm.decisions():
@@ -96,7 +95,7 @@ class SwarmTools:
 
     async def read_objects(self, cursor: str = '') -> Result:
         """
-        Read the map of objects: what each is, where, and which robots have seen it.
+        Read the object map: each object's label, position, and the robots that saw it.
 
         Args:
             cursor: from the last answer, to read on.
@@ -108,7 +107,7 @@ class SwarmTools:
 
     async def read_tasks(self, ended: bool = False, cursor: str = '') -> Result:
         """
-        Read the tasks of the robots: which are open, who does them, and why some have failed.
+        Read the robots' tasks: which are open, who is assigned, and why any failed.
 
         Args:
             ended: also those that have ended.
@@ -120,7 +119,7 @@ class SwarmTools:
 
     async def read_missions(self, cursor: str = '') -> Result:
         """
-        Read the missions, which carry out several steps: how they stand, and why.
+        Read the state of the missions (multi-step procedures) and the reasons for it.
 
         Args:
             cursor: from the last answer, to read on.
@@ -146,7 +145,7 @@ class SwarmTools:
         cursor: str = '',
     ) -> Result:
         """
-        Ask all robots what they remember: what they have seen, done and been told.
+        Search all robots' memories of what they have seen, done and been told.
 
         Args:
             text: what to look for, in words; those in double quotes must occur; empty: the newest.
@@ -194,7 +193,7 @@ class SwarmTools:
         self, stream: str = 'decisions', last: int = 20, cursor: str = ''
     ) -> Result:
         """
-        Read the newest events of the robot's log.
+        Read the newest events in the robot's event log.
 
         Args:
             stream: decisions, evidence, objects, tasks, missions, mission_steps, members, or one
@@ -204,7 +203,7 @@ class SwarmTools:
         """
         oldest = await answered(self._swarm.log.read(stream, count_max=1))
         first = oldest.records[0].offset if oldest.records else oldest.end
-        # The robot writes buffered events after a read, so only a second one finds the true end.
+        # The robot flushes buffered events after a read, so only a second read finds the true end.
         newest = await answered(self._swarm.log.read(stream, new=True))
         end = min(position_of('events', cursor, newest.end), newest.end)
         start = max(first, end - max(1, min(last, 100)))
@@ -214,7 +213,7 @@ class SwarmTools:
             records = [each for each in read.records if each.offset < end]
             if read.next >= end or not records:
                 break
-            # The robot's page was full before the newest record: ask for fewer.
+            # The page filled up before the newest record, so request fewer records.
             start = max(start + 1, end - len(records))
         entries = ((each.offset, event(each)) for each in reversed(records))
         result = page('events', entries, more=start > first)
@@ -227,7 +226,7 @@ class SwarmTools:
 
     async def look(self, robot: str = '', camera: str = '') -> list[str | Image]:
         """
-        Look through the camera of a robot now.
+        Get the current image from a robot's camera.
 
         Args:
             robot: its name; empty: the robot that you speak to.
@@ -251,11 +250,11 @@ class SwarmTools:
         }
         return [json_text(bounded(plain(told))), Image(data=picture, format='jpeg')]
 
-    # -- to change (`CHANGES` names these) --------------------------------------------------------
+    # -- tools that make changes (listed in `CHANGES`) ---------------------------------------------
 
     async def propose(self, subject: str, choice: str) -> Result:
         """
-        Have the whole swarm decide on a value, such as the mode `night` for the subject `mode`.
+        Propose a value for the swarm to decide on, such as `night` for the subject `mode`.
 
         Args:
             subject: what is decided.
@@ -267,7 +266,7 @@ class SwarmTools:
         self, text: str, about: str = '', kind: str = 'note', relation: str = '', target: str = ''
     ) -> Result:
         """
-        Have the robot remember something.
+        Store a memory on the robot.
 
         Args:
             text: what, in words.
@@ -290,7 +289,7 @@ class SwarmTools:
         data: str = '',
     ) -> Result:
         """
-        Give the robots a task at a place; the robot that is best placed does it, once.
+        Add a task at a location; the best-placed robot performs it once.
 
         Args:
             task: a new name for it.
@@ -305,12 +304,12 @@ class SwarmTools:
         return await done(asked)
 
     async def cancel_task(self, task: str, why: str = '') -> Result:
-        """Cancel a task; it ends as soon as the robots that have it have stopped."""
+        """Cancel a task; it ends as soon as the assigned robots have stopped."""
         return await done(self._swarm.tasks.cancel(task, why))
 
     async def begin_mission(self, mission: str, name: str, given: Any = None) -> Result:
         """
-        Begin a mission.
+        Start a mission.
 
         Args:
             mission: a new name for it.
@@ -320,12 +319,12 @@ class SwarmTools:
         return await done(self._swarm.begin_mission(mission, name, given))
 
     async def signal_mission(self, mission: str, signal: str, payload: Any = None) -> Result:
-        """Send a signal to a mission that runs."""
+        """Send a signal to a running mission."""
         asked = self._swarm.signal_mission(mission, signal, payload)
         return await done(asked)
 
     async def stop_robots(self) -> Result:
-        """Stop all robots at once. Only a person can let them move again."""
+        """Stop all robots immediately. Only a person can let them move again."""
         answer = await received(self._swarm.fleet.stop())
         if answer.reason:
             reason = quoted(answer.reason)
@@ -345,5 +344,5 @@ class SwarmTools:
 
 
 def _by_name(name: str, values: Mapping[str, Any], after: str) -> Result:
-    """Return a page of values in the order of their names, beginning after one."""
+    """Return a page of values sorted by name, starting after the name `after`."""
     return page(name, ((key, plain(values[key])) for key in sorted(values) if key > after))

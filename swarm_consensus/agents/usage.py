@@ -1,4 +1,4 @@
-"""How a tool is called, as its JSON schema says, for a model that has called it wrongly."""
+"""Usage hints, derived from a tool's JSON schema, for a model that made an invalid call."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.composition.problems import did_you_mean
 
 
 def unknown(arguments: Iterable[str], schema: Mapping[str, Any]) -> list[str]:
-    """Return what is wrong with the names of arguments: a tool would pass over those it lacks."""
+    """Return an error for each unknown argument name, which the tool would silently ignore."""
     known = schema.get('properties', {})
     return [
         f'there is no {quoted(name)}{did_you_mean(name, known).rstrip("?")}'
@@ -20,7 +20,7 @@ def unknown(arguments: Iterable[str], schema: Mapping[str, Any]) -> list[str]:
 
 
 def usage(tool: str, schema: Mapping[str, Any]) -> str:
-    """Return a call with the types of its arguments: `recall(text?: string, minutes?: number)`."""
+    """Return a tool's signature, such as `recall(text?: string, minutes?: number)`."""
     required = schema.get('required', ())
     arguments = [
         f'{name}{"" if name in required else "?"}: {_type(each)}'

@@ -1,8 +1,8 @@
 """
-`swarm <verb>`: one file a verb.
+The `swarm <verb>` command, with one module per verb.
 
-A verb is a module here whose name does not begin with `_`, with `add_arguments(parser)` and
-`run(arguments) -> int`, the exit code: 0 fine, 1 it went wrong, 2 what was asked is wrong. The
-first line of its docstring is its help; it is read without importing the module, so a verb may
-import ROS and still cost the others nothing.
+A verb is a module in this package whose name does not start with `_`. It defines
+`add_arguments(parser)` and `run(arguments) -> int`, which returns the exit code: 0 success, 1
+failure, 2 invalid request. The first line of its docstring is its help. That line is read without
+importing the module, so a verb can import ROS without slowing down the others.
 """

@@ -1,4 +1,4 @@
-"""The argument parser of all verbs, and the types of arguments that have a unit."""
+"""The argument parser shared by all verbs, and argument types with units."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarm_consensus.composition.quantities import read_quantity
 
 
 class Parser(argparse.ArgumentParser):
-    """Takes `-3.5,4`, `-1e3` and `-2m` for values; its subparsers are of the same class."""
+    """Parser that treats `-3.5,4`, `-1e3` and `-2m` as values, as do its subparsers."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -38,11 +38,11 @@ def file_name(text: str) -> str:
 
 
 def quantity(unit: str) -> Callable[[str], float]:
-    """Return the type of an argument that is a number in `unit`, or has a unit of its own."""
+    """Return an argument type for a number with an optional unit, converted to `unit`."""
 
     def read(text: str) -> float:
         try:
-            # This includes `inf`. Each verb checks its own range.
+            # This also accepts `inf`. Each verb checks its own range.
             return float(text)
         except ValueError:
             return _with_unit(text, unit)
@@ -67,7 +67,7 @@ metres = quantity('m')
 
 
 def place_or_name(text: str) -> str | tuple[float, float]:
-    """Return a place that was given as `3,4` or `(3 m, 40 cm)`, else the text."""
+    """Parse a position such as `3,4` or `(3 m, 40 cm)`; return other text unchanged."""
     x, comma, y = text.strip().removeprefix('(').removesuffix(')').partition(',')
     try:
         return (metres(x), metres(y)) if comma else text

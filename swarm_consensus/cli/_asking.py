@@ -1,4 +1,4 @@
-"""What the verbs that ask a robot share: which robot, how long, and what went wrong."""
+"""Shared code of the verbs that query a robot: robot selection, timeout and errors."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 def add_robot_arguments(parser: argparse.ArgumentParser, timeout: float) -> None:
     """
-    Declare which robot is asked.
+    Add the arguments that select the robot to query.
 
     :param timeout: default of --timeout, s.
     """
@@ -33,10 +33,10 @@ def robot_actions(
     parser: argparse.ArgumentParser, timeout: float
 ) -> Callable[[str, str], argparse.ArgumentParser]:
     """
-    Have a verb do several things to a robot; which one is `arguments.action`.
+    Add subcommands that address a robot; the chosen one is in `arguments.action`.
 
     :param timeout: as in `add_robot_arguments`.
-    :returns: declares one, by its name and what it does.
+    :returns: a function that adds one subcommand, given its name and help text.
     """
     actions = parser.add_subparsers(
         title='actions', dest='action', metavar='<action>', required=True
@@ -54,13 +54,13 @@ def ask(
     arguments: argparse.Namespace, question: Callable[[AsyncioSwarmClient], Awaitable[int]]
 ) -> int:
     """
-    Ask the robot and return the exit code that the question gives; 1 where nobody is there.
+    Run `question` against the robot and return its exit code, or 1 if it is unreachable.
 
-    The domain and the middleware are those of the environment, as for every ROS program.
+    The domain and middleware come from the environment, as for any ROS program.
     """
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Only here: `swarm --help` must not wait for ROS.
+    # Imported late, so that `swarm --help` does not wait for ROS.
     with paused_garbage_collector():
         from swarm_consensus.client import SwarmClient, SwarmClientError
         from swarm_consensus.client.calls import DISCOVERY_TIMEOUT_S

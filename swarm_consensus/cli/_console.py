@@ -1,4 +1,4 @@
-"""What `swarm up` shows: lines of many nodes, each with the coloured name of its node."""
+"""Console output of `swarm up`: each line is prefixed with its node's coloured name."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import TextIO
 
 from swarm_consensus.cli._printing import unescaped, without_controls
 
-# Told apart on dark and bright grounds; red is left to errors.
+# Distinguishable on dark and light backgrounds; red is reserved for errors.
 _COLORS = (36, 33, 35, 32, 34, 96, 93, 95, 92, 94)
 _RED = 31
 _BOLD = 1
@@ -21,15 +21,15 @@ _LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 
 
 def wants_color(stream: TextIO) -> bool:
-    """Whether a stream is for people and they have not asked for plain text (no-color.org)."""
+    """Return whether a stream is a terminal and NO_COLOR is unset (no-color.org)."""
     return stream.isatty() and not os.environ.get('NO_COLOR')
 
 
 class Console:
     """
-    Prints whole lines from any thread.
+    Thread-safe printer of whole lines.
 
-    :param labels: names of the nodes, `<robot>/<node>`; those of a robot get one colour.
+    :param labels: node names, `<robot>/<node>`; the nodes of one robot share a colour.
     """
 
     def __init__(self, labels: Iterable[str], stream: TextIO | None = None) -> None:
@@ -44,7 +44,7 @@ class Console:
         self._lock = threading.Lock()
 
     def line(self, label: str, text: str) -> None:
-        """Print a line of a node."""
+        """Print a line of a node's output."""
         color = self._colors.get(label.partition('/')[0], _BOLD)
         shown = without_controls(_LOG_STYLES.sub('', text))
         if log_color := _LOG_COLOR.match(text):
@@ -52,7 +52,7 @@ class Console:
         self._print(f'{self._painted(label.ljust(self._width), color)} | {shown}')
 
     def say(self, text: str, *, error: bool = False) -> None:
-        """Print a line of our own."""
+        """Print a message from the `swarm` command itself."""
         text = without_controls(text)
         name = self._painted('swarm'.ljust(self._width), _RED if error else _BOLD)
         self._print(f'{name} | {self._painted(text, _RED) if error else text}')
@@ -65,5 +65,5 @@ class Console:
             try:
                 print(text, file=self._stream, flush=True)
             except BrokenPipeError:
-                # Whoever read on is gone; the swarm lives on and ends by its signals.
+                # The reader closed the pipe; the swarm keeps running until a signal stops it.
                 self._stream = open(os.devnull, 'w', encoding='utf-8')  # noqa: SIM115

@@ -1,4 +1,4 @@
-"""What the user says of Kafka: an address, and a file with settings."""
+"""Parsing of the user's Kafka address and settings file."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from swarm_consensus.cli._input import SETTINGS_FILE, read_file
 
 _ADDRESS = re.compile(r'kafka://(?P<servers>[^/@\s]+)/(?P<topic>[A-Za-z0-9._-]{1,249})')
 _QUOTED = re.compile(r"""(?P<value>"[^"]*"|'[^']*')\s*(#.*)?""")
-# A '#' that is part of a word starts no comment: passwords contain it.
+# A '#' inside a word does not start a comment, since passwords may contain one.
 _COMMENT = re.compile(r'\s+#.*|^#(\s.*)?$')
 
 
 def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
     """
-    Return the settings of librdkafka, and the topic.
+    Return the librdkafka settings and the topic.
 
-    :param file: has `name=value` in each line; so no password is on the command line.
-    :raises ValueError: with what to change.
+    :param file: file of `name=value` lines, which keeps passwords off the command line.
+    :raises ValueError: the address or file is invalid; the message says how to fix it.
     """
     found = _ADDRESS.fullmatch(address)
     if found is None:

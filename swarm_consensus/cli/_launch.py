@@ -1,4 +1,4 @@
-"""The actions that the launch files share. Only they import this module: it needs `launch`."""
+"""Actions shared by the launch files. Only they import this module, as it requires `launch`."""
 
 from __future__ import annotations
 
@@ -63,12 +63,12 @@ def actions_of(
     *,
     use_sim_time: bool,
 ) -> list[Action]:
-    """Return the actions that start nodes and programs, by the arguments of swarm.launch.py."""
+    """Return the actions that start nodes and programs, per the swarm.launch.py arguments."""
     directory = _temporary_directory(context)
     environment = tool_environment(swarm.network, directory)
     respawn = argument(context, 'respawn') == 'true'
     wanted = _names(context, 'robots', 'robot', 'guests')
-    # The world belongs to no robot.
+    # Always keep the world nodes, which belong to no robot.
     specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]
     actions: list[Action] = []
     if argument(context, 'view') == 'true':
@@ -81,7 +81,7 @@ def actions_of(
         node = _node(prepare(spec, directory), argument(context, 'log_level'), respawn)
         actions += [node, _on_exit(node, spec.full_name, respawn, spec.essential)]
     for program in programs:
-        # launch would also respawn a program that has finished its work.
+        # No respawn: launch would also restart a program that has finished its work.
         process = ExecuteProcess(
             cmd=list(program.arguments),
             name=program.label,
@@ -118,10 +118,10 @@ def _node(prepared: Prepared, log_level: str, respawn: bool) -> Node:
 
 def _frame_of_markers(environment: dict[str, str]) -> Node:
     """
-    Return what makes the frame of the markers known to tf.
+    Return a node that publishes the marker frame to tf.
 
-    RViz shows nothing in a frame that it never heard of, and in a swarm without localisation nobody
-    else may speak of it. A frame more beside those that are there harms none.
+    RViz displays nothing in an unknown frame, and without localisation no other node may publish
+    it. An extra frame is harmless.
     """
     frame = next(each.default for each in VIEW_PARAMETERS if each.name == 'frame_id')
     return Node(
@@ -134,7 +134,7 @@ def _frame_of_markers(environment: dict[str, str]) -> Node:
 
 
 def _on_exit(process: ExecuteProcess, name: str, respawn: bool, essential: bool) -> Action:
-    """Prevent a restart that would not help, and end the launch with an essential process."""
+    """Prevent useless restarts, and shut down the launch when an essential process exits."""
 
     def exited(event: ProcessExited, context: LaunchContext) -> list[Action] | None:
         misconfigured = event.returncode == EXIT_CONFIGURATION
@@ -142,7 +142,7 @@ def _on_exit(process: ExecuteProcess, name: str, respawn: bool, essential: bool)
             return None
         if essential and (misconfigured or not respawn):
             if event.returncode:
-                # Only an exception gives `ros2 launch` an exit code other than 0.
+                # Only an exception makes `ros2 launch` exit with a nonzero code.
                 raise RuntimeError(f'{name} failed with exit code {event.returncode}')
             return [Shutdown(reason=f'{name} has ended')]
         if not misconfigured:

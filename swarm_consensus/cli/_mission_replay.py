@@ -1,8 +1,8 @@
 """
-A mission as the streams of robots tell it: its steps, what was decided, and from which evidence.
+Reconstructs a mission from the robots' streams: its steps, decisions and evidence.
 
-Only files are read. Each robot has written what it learnt; what several have written is shown once,
-at the earliest of their times.
+Only files are read. Each robot records its own view; duplicate records are shown once, with the
+earliest timestamp.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from swarm_consensus.nodes.stream_audit import EvidenceRecord, StepRecord, witho
 from swarm_consensus.protocols.event_log.records import Reason, Record
 
 T = TypeVar('T')
-# With its time in ns since 1970.
+# Each record is paired with its time in ns since 1970.
 Step = tuple[int, StepRecord]
 Decided = tuple[int, EvidenceRecord]
 
@@ -38,10 +38,10 @@ _INDENT = ' ' * 16
 
 class Streams:
     """
-    The streams below some folders, with the copies among them.
+    The streams under a set of directories, including replicated copies.
 
-    :raises ValueError: one is no folder.
-    :ivar problems: what could not be read.
+    :raises ValueError: a path is not a directory.
+    :ivar problems: messages about unreadable data.
     """
 
     def __init__(self, folders: Sequence[Path]) -> None:
@@ -52,7 +52,7 @@ class Streams:
         self.problems: list[str] = []
 
     def records(self, stream: str) -> Iterator[Record]:
-        """Yield the records of all streams of a name."""
+        """Yield the records of all streams with the given name."""
         found = {path for folder in self._folders for path in folder.rglob(stream)}
         for path in sorted(filter(Path.is_dir, found)):
             try:
@@ -73,7 +73,7 @@ class Streams:
                 self.problems.append(f'{path}: {error}')
 
     def values(self, stream: str, kind: type[T]) -> Iterator[tuple[int, T]]:
-        """Yield time and value of records of JSON."""
+        """Yield the time and decoded value of each JSON record."""
         for record in self.records(stream):
             try:
                 yield record.published_ns, msgspec.json.decode(record.data, type=kind)
@@ -83,9 +83,9 @@ class Streams:
 
 def explain(streams: Streams, mission: str) -> Iterator[str]:
     """
-    Yield the lines about each mission of a name, and about its children.
+    Yield report lines for each mission with the given name and for its children.
 
-    :raises ValueError: the streams have no step of it.
+    :raises ValueError: the streams contain no step of the mission.
     """
     histories = _histories(streams, mission)
     decisions = _decisions(streams)
@@ -109,17 +109,17 @@ def _histories(streams: Streams, mission: str) -> list[list[Step]]:
 
 
 def _decisions(streams: Streams) -> list[Decided]:
-    """Return each decision once, with the best evidence that any robot has of it."""
+    """Return each decision once, with the best evidence that any robot recorded."""
     every = list(streams.values('evidence', EvidenceRecord))
     for record in streams.records('decisions'):
         if record.channel.schema_name == type_name(Decision):
             decision = decision_from_message(deserialize_message(record.data, Decision))
-            # Fused answers drift with each belief; `evidence` has those that differ.
+            # Fused answers drift with each belief; the `evidence` stream has the distinct ones.
             if decision.revision and decision.level is not Level.FUSED:
                 every.append((record.published_ns, without_votes(decision)))
     found: dict[object, Decided] = {}
     for time_ns, each in sorted(every, key=_time):
-        # Each robot counts its fused answers by itself, and anew after a boot.
+        # Revisions of fused answers are per robot and restart after a boot.
         own = (each.robot, time_ns) if each.level is Level.FUSED else ()
         key = (each.subject, each.revision, each.status, own)
         first_ns, best = found.get(key, (time_ns, each))
@@ -161,7 +161,7 @@ def _story(steps: list[Step], decisions: list[Decided]) -> Iterator[str]:
 
 
 def _used_by(step: Step, decisions: Iterable[Decided]) -> EvidenceRecord | None:
-    """Return the decision that an activity has returned, as the action `decide` does."""
+    """Return the decision that an activity, such as the action `decide`, returned."""
     time_ns, record = step
     named: Any = record.data.get('decision') if isinstance(record.data, dict) else None
     if record.kind != 'ActivityCompleted' or not isinstance(named, dict):

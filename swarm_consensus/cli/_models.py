@@ -1,4 +1,4 @@
-"""Tries the models of a swarm on this computer, as its inference nodes will load them."""
+"""Tests a swarm's models on this computer by loading them as the inference nodes will."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.providers import CPU
 from swarm_consensus.protocols.values import value
 
-# Of nodes with the same model, so many are named.
+# Maximum number of nodes listed for the same model.
 _NAMED_MAX = 3
 
 
 @value
 class Findings:
     """
-    What came of trying models, each with the nodes that it is about.
+    Results of testing models, each with the affected nodes.
 
-    :param wrong: models that cannot run.
-    :param doubtful: models that look wrong.
-    :param told: how the models are understood, and what they see in a picture.
+    :param wrong: errors about models that cannot run.
+    :param doubtful: warnings about suspicious models.
+    :param told: descriptions of the models and of what they detect in an image.
     """
 
     wrong: list[str]
@@ -36,9 +36,9 @@ class Findings:
 
 def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findings:
     """
-    Load each model that nodes are to run, and run it on made-up input.
+    Load each model that the nodes use, and run it on synthetic input.
 
-    :param picture: JPEG or PNG that those for pictures are to look at.
+    :param picture: JPEG or PNG to run the image models on.
     """
     nodes = [spec for spec in specs if spec.executable == INFERENCE_NODE]
     if not nodes:
@@ -75,7 +75,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
 
     @functools.cache
     def told(spec: Spec, temperature: float, thresholds: Thresholds) -> str:
-        """Return what a model is and sees, over several lines; '': there is nothing to tell."""
+        """Describe a model and its results in several lines; '' if there is nothing to report."""
         _, _, network = tried(spec)
         assert network is not None
         plain = not isinstance(network, Detector) and not network.has_metadata

@@ -1,4 +1,4 @@
-"""The map of objects that a recorded robot had, made again from what robots told of it."""
+"""Rebuilds a recorded robot's object map from the pages that the robots sent."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from swarm_consensus.transport.errors import MalformedError
 
 
 def last_map(pages: Iterable[ObjectPage]) -> list[str]:
-    """Return the objects that were there in the end, a line each."""
+    """Return the objects in the final map, one line each."""
     pages = tuple(pages)
     robots = tuple(sorted({each.robot for each in pages}))
-    # Nobody's own map: so all pages count alike.
+    # The map has no owning robot, so all pages are treated equally.
     objects = ObjectMap(MapSettings('', robots), 1)
     for each in pages:
         try:
@@ -24,7 +24,7 @@ def last_map(pages: Iterable[ObjectPage]) -> list[str]:
             stamp_ns = page.stamp_us * 1000
             objects.receive(each.robot, each.incarnation, each.number, page, stamp_ns)
         except (MalformedError, PerceptionError):
-            # The robot did without it, too, and has said so.
+            # The robot also skipped this page and has already reported it.
             continue
     found = objects.objects()
     if found is None:

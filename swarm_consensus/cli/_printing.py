@@ -1,4 +1,4 @@
-"""Lines for any terminal, whatever robots and people have chosen as names, keys and reasons."""
+"""Terminal-safe output of arbitrary names, keys and reasons."""
 
 from __future__ import annotations
 
@@ -19,21 +19,21 @@ _CONTROLS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u20
 
 def escape_unencodable() -> None:
     """
-    Have characters that the terminal's encoding lacks printed as escapes such as `\\xe9`.
+    Print characters that the terminal cannot encode as escapes such as `\\xe9`.
 
-    By default one of them would end the command in the middle of a list.
+    By default, such a character would abort the command in the middle of a list.
     """
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors='backslashreplace')
 
 
 def escaped(text: str) -> str:
-    """Return a text in one line, with escapes for what would move the cursor or set colours."""
+    """Return a text on one line, with cursor and colour control characters escaped."""
     return visible(text)
 
 
 def without_controls(text: str) -> str:
-    """Return a text with escapes for what a terminal would obey; lines and spaces stay."""
+    """Escape terminal control characters, but keep line breaks and spaces."""
     return _CONTROLS.sub(lambda found: visible(found[0]), text)
 
 
@@ -41,7 +41,7 @@ class _EscapingStream:
     """A text stream that applies `without_controls` to everything written to it."""
 
     def __init__(self, stream: TextIO) -> None:
-        # rich looks for this name and writes its own colours and cursor movements past us.
+        # rich looks for this attribute and writes its colour and cursor codes to it directly.
         self.rich_proxied_file = unescaped(stream)
 
     def write(self, text: str) -> int:
@@ -53,7 +53,7 @@ class _EscapingStream:
 
 
 def unescaped(stream: TextIO) -> TextIO:
-    """Return the stream behind `escaped_output`, for code that writes colours itself."""
+    """Return the stream wrapped by `escaped_output`, for code that writes its own colours."""
     return stream.rich_proxied_file if isinstance(stream, _EscapingStream) else stream
 
 

@@ -1,6 +1,6 @@
 """
-Waits until the nodes of a swarm work: robots say so by their `swarm_status`, and an inference node
-offers its topic once its model has been loaded.
+Waits until a swarm's nodes are ready: each robot reports this in `swarm_status`, and each inference
+node advertises its topic once its model is loaded.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ _STEP = 0.1  # s
 @value
 class Standing:
     """
-    What has been heard.
+    Readiness of the swarm according to the statuses received so far.
 
     :param heard: robots that sent a status.
-    :param silent: robots that did not.
-    :param loading: inference nodes that do not offer their topic yet.
-    :param leader: that all who were heard follow; empty: none, or not the same.
-    :param elapsed: s.
-    :param astray: robots that follow nobody while all others follow one leader.
-    :param guests: robots that follow nobody as they are guests, and hear others.
+    :param silent: robots that sent no status.
+    :param loading: inference nodes that do not advertise their topic yet.
+    :param leader: leader of all robots that reported; empty if there is none or they disagree.
+    :param elapsed: time spent waiting, s.
+    :param astray: robots without a leader while all others follow the same one.
+    :param guests: guest robots, which follow no leader, that are in contact with other robots.
     """
 
     heard: tuple[str, ...]
@@ -45,7 +45,7 @@ class Standing:
 
     @property
     def complete(self) -> bool:
-        """Whether everybody works and follows one leader."""
+        """Whether all nodes are ready and all robots follow the same leader."""
         guests_alone = bool(self.guests) and self.guests == self.heard
         return not self.silent and not self.loading and (bool(self.leader) or guests_alone)
 
@@ -58,15 +58,14 @@ def wait_until_ready(
     give_up: Callable[[Standing], bool],
 ) -> Standing:
     """
-    Listen until every robot follows one leader and every model is loaded.
+    Wait until all robots follow the same leader and every model is loaded.
 
-    The environment must be that of the swarm: the domain and the middleware are read from it.
+    The domain and middleware are read from the environment, which must match the swarm's.
 
-    :param topics: full name of the `swarm_status` of each robot, by robot.
-    :param answers: full name of the topic on which each inference node publishes what its model
-        answers, and that of the node, by its label.
-    :param patience: s; `late` is told how all stands whenever they have passed.
-    :param give_up: asked now and then; True ends the wait.
+    :param topics: full name of each robot's `swarm_status` topic, by robot.
+    :param answers: full names of each inference node's output topic and of the node, by node label.
+    :param patience: interval at which `late` is called with the current state, s.
+    :param give_up: polled periodically; returning True aborts the wait.
     """
     heard: dict[str, SwarmStatus] = {}
     begin = time.monotonic()
@@ -79,7 +78,7 @@ def wait_until_ready(
             start_parameter_services=False,
             use_global_arguments=False,
         )
-        # Best effort and volatile match whatever swarm.yaml makes of the publisher's QoS.
+        # Best effort and volatile are compatible with any publisher QoS set in swarm.yaml.
         qos = QoSProfile(
             depth=1, reliability=ReliabilityPolicy.BEST_EFFORT, durability=DurabilityPolicy.VOLATILE
         )
@@ -114,7 +113,7 @@ def _keep(heard: dict[str, SwarmStatus], robot: str) -> Callable[[SwarmStatus], 
 
 
 def _offers(node: Node, topic: str, name: str) -> bool:
-    """Return whether a node, by its full name, publishes on a topic."""
+    """Return whether the node with the given full name publishes on a topic."""
     return any(
         f'{info.node_namespace.rstrip("/")}/{info.node_name}' == name
         for info in node.get_publishers_info_by_topic(topic)
@@ -127,7 +126,7 @@ def standing_of(
     loading: tuple[str, ...],
     elapsed: float,
 ) -> Standing:
-    """Return how the swarm stands by the newest status of each robot that was heard."""
+    """Return the swarm's readiness from the latest status of each robot."""
     members = {robot: status for robot, status in heard.items() if not status.guest}
     leaders = {status.leader for status in members.values()}
     parted = '' in leaders and len(leaders) == 2

@@ -1,4 +1,4 @@
-"""Whether robots that are to be started run on this machine already, and who started them."""
+"""Detects robots that are already running on this machine, and the process that started them."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.storage.folder import default_folder, holder_of, robot_fold
 
 
 def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
-    """Return which robots of a swarm run already, with the processes, in words; '' for none."""
+    """Describe the robots that are already running and their processes; '' if there are none."""
     running = {}
     for spec in specs:
         if spec.executable == CONSENSUS_NODE:
@@ -25,7 +25,7 @@ def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
                     else default_folder(swarm.name, spec.robot)
                 )
             except StorageError:
-                # The node says what is wrong, and with which setting.
+                # The node itself will report the error and the setting at fault.
                 continue
             if process := holder_of(folder):
                 running[spec.robot] = process
@@ -43,10 +43,10 @@ def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
 
 
 def _parent(process: int) -> int:
-    """Return the process that started another one; 0 where the system does not tell."""
+    """Return the ID of the parent process, or 0 if it is unavailable."""
     try:
         status = Path(f'/proc/{process}/stat').read_text()
     except OSError:
         return 0
-    # The name before may hold anything, also spaces and brackets.
+    # The preceding process name may contain spaces and parentheses.
     return int(status.rpartition(')')[2].split()[1])

@@ -1,4 +1,4 @@
-"""What the verbs that listen say where nobody is heard: an empty file must not be a surprise."""
+"""Warning for listening verbs that receive nothing, so that empty output is no surprise."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ SILENCE_S = 5.0
 
 def warn_of_silence(heard: Callable[[], object], topics: str) -> threading.Timer:
     """
-    Say after a while that nothing is heard, and where it was listened; to be cancelled at the end.
+    Start a timer that warns if nothing is received; the caller must cancel it.
 
-    :param heard: gives whether anything was.
-    :param topics: on which the verb listens.
+    :param heard: returns whether anything was received.
+    :param topics: topics that the verb subscribes to.
     """
 
     def look() -> None:

@@ -17,7 +17,7 @@ _WHEEL_DISTRIBUTIONS = {'7': 'jazzy', '9': 'kilted'}
 
 
 def version_lines() -> Iterator[str]:
-    """Yield the lines one by one: loading a middleware that is missing ends the process."""
+    """Yield the lines one by one, since loading a missing middleware exits the process."""
     yield f'swarm_consensus {_package_version()}'
     yield f'commit: {commit()}'
     yield f'newest format: {NEWEST_FORMAT}'

@@ -1,4 +1,4 @@
-"""Say yes or no to the changes for which assistants need a person."""
+"""Approve or reject changes that assistants have requested."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace) -> int:
         following = asyncio.create_task(questions.follow())
         answering = asyncio.create_task(questions.take_answers(typed_lines()))
         try:
-            # The one ends with the terminal, the other only by an error.
+            # `answering` ends when the terminal closes; `following` ends only on an error.
             ended, _ = await asyncio.wait(
                 (following, answering), return_when=asyncio.FIRST_COMPLETED
             )
@@ -56,9 +56,9 @@ def run(arguments: argparse.Namespace) -> int:
 
 def shown(number: int, question: Question, width: int) -> str:
     """
-    Return a question for the terminal.
+    Format a question for the terminal.
 
-    What an assistant wrote is indented in each row, so that no row of it can pass for ours.
+    Every row of the assistant's text is indented, so it cannot imitate this program's output.
     """
     rows = [f'{number}: {question.asker} wants to call {question.tool}']
     for name, given in question.arguments:
@@ -68,10 +68,10 @@ def shown(number: int, question: Question, width: int) -> str:
 
 class OpenQuestions:
     """
-    What waits for a person at this terminal.
+    The questions awaiting an answer at this terminal.
 
-    Each question has a number of its own, which is never used again. So no answer can meet another
-    question than the one that was read.
+    Question numbers are never reused, so an answer always applies to the question that the user
+    read.
     """
 
     def __init__(self, client: AsyncioSwarmClient, timeout: float) -> None:
@@ -81,7 +81,7 @@ class OpenQuestions:
         self._open: dict[int, Question] = {}
 
     async def follow(self) -> None:
-        """Print each question as it comes, and when it no longer waits."""
+        """Print each new question, and a notice when it is no longer pending."""
         from swarm_consensus.agents.approvals import open_questions
 
         async for questions in open_questions(self._client):
@@ -98,7 +98,7 @@ class OpenQuestions:
                     print(f'{BELL}{shown(number, question, width)}\n{HOW}', flush=True)
 
     async def take_answers(self, lines: AsyncIterator[str]) -> None:
-        """Carry out what a person types."""
+        """Process the answers that the user types."""
         async for line in lines:
             if line.strip():
                 print(escaped(await self._answer(line.split())), flush=True)
@@ -117,11 +117,11 @@ class OpenQuestions:
 
 
 async def typed_lines() -> AsyncIterator[str]:
-    """Iterate over what is typed, until the terminal ends."""
+    """Yield the typed lines until end of input."""
     loop = asyncio.get_running_loop()
     terminal = sys.stdin.fileno()
     typed: asyncio.Queue[bytes] = asyncio.Queue()
-    # A terminal hands out whole lines.
+    # A terminal delivers whole lines.
     loop.add_reader(terminal, lambda: typed.put_nowait(os.read(terminal, 4096)))
     try:
         while line := await typed.get():

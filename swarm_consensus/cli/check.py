@@ -1,4 +1,4 @@
-"""Check a swarm.yaml, its models and its missions, and say what it starts."""
+"""Check a swarm.yaml, its models and its missions, and list what it starts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Robots read handwritten signs together; the leader is killed half-way and comes back."""
+"""Run a demo: robots read handwritten signs while the leader is killed and restarted."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; 0 only if every robot holds the same log and nothing was lost."""
+    """Run the verb; return 0 only if all robots have the same log and nothing was lost."""
     if not 3 <= arguments.robots <= 20 or arguments.signs < 8 or arguments.pace < 0:
         print('the demo takes 3 to 20 robots, 8 or more signs, and no negative pace',
               file=sys.stderr)  # fmt: skip
@@ -48,7 +48,7 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.demo.report import plot, table
     from swarm_consensus.demo.show import Options, perform
 
-    # Ended politely or not, the processes are ended by leaving the blocks that own them.
+    # Turn SIGTERM into SystemExit, so that the context managers stop the child processes.
     before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     began = time.monotonic()
     console = Console()

@@ -1,4 +1,4 @@
-"""Print the frames between the robots as text."""
+"""Print the frames exchanged between robots as text."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.pieces import BatchPiece, IncomingLane
 
 _EXPANDER = Expander()
-# How often to look for the inbox topics of new robots.
+# Interval for polling the ROS graph for the inbox topics of new robots.
 _GRAPH_PERIOD_S = 0.25
-# Above the largest `frame_bytes_max`, with a signature.
+# Larger than the maximum `frame_bytes_max` plus a signature.
 _BATCH_BYTES_MAX = 1 << 20
 _LANES_MAX = 256
 
@@ -37,7 +37,7 @@ Lanes = dict[tuple[str, int, str, int], IncomingLane]
 
 
 class _Envelope(msgspec.Struct, array_like=True):
-    """How a message or a command looks in any release (transport/codec.py)."""
+    """Layout of a message or command, common to all releases (transport/codec.py)."""
 
     kind: int
     fields: msgspec.Raw
@@ -61,10 +61,10 @@ def describe(
     header: FrameHeader, batch: bytes, signature: bytes = b'', lanes: Lanes | None = None
 ) -> list[str]:
     """
-    Return a line for the frame and one for each message in it; no signature is checked.
+    Return one line for the frame and one per message; signatures are not checked.
 
-    :param lanes: keeps pieces between calls. The piece that completes a batch is then followed by
-        the messages of that batch.
+    :param lanes: buffers batch pieces between calls. If given, the piece that completes a batch is
+        followed by that batch's messages.
     """
     try:
         name = TrafficClass(header.traffic_class).name.lower()
@@ -81,7 +81,7 @@ def describe(
     expanded = '' if plain is batch else f' ({len(plain)} before compression)'
     lines = [line + expanded + signed]
     for data in messages:
-        # Each by itself, since a newer release may have put one in.
+        # Decode each message separately, since some may come from a newer release.
         try:
             message = MESSAGES.decode(data)
             lines.append(f'    {_message(message, data, header.to)}')
@@ -106,7 +106,7 @@ def _lane(lanes: Lanes, header: FrameHeader) -> IncomingLane:
 
 
 def _message(message: object, data: msgspec.Raw, receiver: str) -> str:
-    """Return what a message says, and to whom."""
+    """Describe a message and its recipients."""
     if isinstance(message, BatchPiece):
         start = message.index * message.piece_bytes
         end = start + len(message.data)
@@ -142,7 +142,7 @@ def _entry(entry: Entry) -> str:
 
 
 def _unreadable(data: Buffer, codec: Codec[Any], error: MalformedError) -> str:
-    """Return what can be said of a message or command that this release does not read."""
+    """Describe a message or command that this release cannot decode."""
     size = len(memoryview(data))
     try:
         kind = msgspec.msgpack.decode(data, type=_Envelope).kind
@@ -160,9 +160,9 @@ def _short(message: object) -> str:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Only here: `swarm --help` must not wait for ROS.
+    # Imported late, so that `swarm --help` does not wait for ROS.
     import rclpy
     from rclpy.node import Node
     from rclpy.qos import QoSProfile, ReliabilityPolicy

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from swarm_consensus.feed.results import Results
 
 LABELS_SHOWN = 10
-# The longest time for the robot of --model to load it. If that fails, it is reported at once.
+# Maximum time for the --model robot to load its model. A failure is reported immediately.
 MODEL_WAIT_S = 600.0
 
 
@@ -86,10 +86,10 @@ def _positive(unit: str) -> Callable[[str], float]:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; 0: played to the end, 1: it failed, 130: interrupted."""
-    # Loopback unless the user's environment opens it, as everywhere.
+    """Run the verb; the exit code is 0 when finished, 1 on failure, 130 if interrupted."""
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # After SIGTERM too, the video has to be finished and the robot of --model ended.
+    # SIGTERM must also finalize the video and stop the --model robot.
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         _feed(arguments)
@@ -151,7 +151,7 @@ def _feed(arguments: argparse.Namespace) -> None:
 def _open_videos(
     stack: ExitStack, results: Sequence[Results], arguments: argparse.Namespace
 ) -> None:
-    """Give each detector a video, which is finished when the stack closes."""
+    """Open a video for each detector; it is finalized when the stack closes."""
     from swarm_consensus.feed.video import VideoWriter, check_output
 
     def finish(each: Results, writer: VideoWriter) -> None:

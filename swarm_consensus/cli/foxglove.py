@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     try:
-        # The models of the robots need not be on the machine of whoever looks on.
+        # The robots' models need not be present on the viewer's machine.
         text = foxglove_json(load_swarm(arguments.file, robots=[]))
         if arguments.output is None:
             print_json(text.rstrip('\n'))

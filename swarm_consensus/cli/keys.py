@@ -1,4 +1,4 @@
-"""Make the keys with which the robots sign: one public file, and a secret file for each robot."""
+"""Generate the robots' signing keys: one public file, and one secret file per robot."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     try:
-        # Models need not be on the computer where keys are dealt.
+        # The models need not be present on the computer that generates the keys.
         swarm = load_swarm(arguments.file, robots=[])
     except SwarmFileError as error:
         print(error, file=sys.stderr)
@@ -84,7 +84,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _faults_max(swarm: Swarm) -> int:
-    """Return how many robots may lie, as the swarm says it, or else as many as it can bear."""
+    """Return the configured number of Byzantine robots, or else the most that is tolerable."""
     given = [robot.consensus.get('agreed_faults_max', -1) for robot in swarm.robots]
     said = max(number for number in given if isinstance(number, int))
     return said if said >= 0 else faults_most(len(swarm.robots), lies=True)
@@ -98,6 +98,6 @@ def _coin(faults_max: int) -> str:
 
 
 def _shown(folder: Path) -> str:
-    """Return a folder as people name it: from where they are, where that is shorter."""
+    """Return a directory path for display, relative if it is under the working directory."""
     relative = os.path.relpath(folder)
     return str(folder) if relative.startswith('..') else relative

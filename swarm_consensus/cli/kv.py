@@ -60,7 +60,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def value_of(arguments: argparse.Namespace) -> bytes:
     """
-    Return the value that is to be put.
+    Return the value to store.
 
     :raises ValueError: none is given, or two, or the input cannot be read or is too large.
     """
@@ -74,7 +74,7 @@ def value_of(arguments: argparse.Namespace) -> bytes:
 
 
 def shown(value: bytes) -> str:
-    """Return a value for people: text in one line, or what it has of bytes."""
+    """Format a value for display: text on one line, or the size of binary data."""
     try:
         text = value.decode()
     except UnicodeDecodeError:
@@ -83,13 +83,13 @@ def shown(value: bytes) -> str:
 
 
 def row(item: Item) -> str:
-    """Return the line of a key in a list."""
+    """Format a key as a list row."""
     lease = f'lease {item.lease}' if item.lease else '-'
     return f'v{item.version:<5} {lease:<12} {item.key}  {shown(item.value)}'
 
 
 def line(event: KeyEvent) -> str:
-    """Return the line of a change."""
+    """Format a change as one line."""
     name = event.kind.name
     if name == 'COMPACTED':
         return f'{event.index:>8} COMPACTED  changes before are missing; list the keys again'

@@ -89,7 +89,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def line(record: LogRecord) -> str:
-    """Return the line of a record."""
+    """Format a record as one line."""
     at = datetime.fromtimestamp(record.time_ns * 1e-9).isoformat(' ', 'milliseconds')
     key = f'  [{record.key}]' if record.key else ''
     return f'{record.offset:>8}  {at}{key}  {_text(record)}'
@@ -132,14 +132,14 @@ def _since(arguments: argparse.Namespace) -> float | None:
 
 
 def _log(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> AsyncioEventLog | SharedLog:
-    """Return the streams that the user means."""
+    """Return the event log that the arguments select: the robot's own or a shared one."""
     if arguments.shared is None:
         return client.log
     return client.log.shared([robot.strip() for robot in arguments.shared.split(',')])
 
 
 def _records(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> LogReader:
-    """Return the records from where the user says."""
+    """Return a reader that starts at the requested offset or time."""
     since = _since(arguments)
     log = _log(arguments, client)
     return log(arguments.stream, offset=arguments.offset, since=since, follow=False)
@@ -234,7 +234,7 @@ async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioSwarmCl
 
     settings, name = kafka_target(arguments.target, arguments.kafka_config)
     since, timeout_s = _since(arguments), arguments.timeout
-    # A copy is the same source as the stream itself.
+    # A copy has the same source name as the original stream.
     key = key_of(arguments.stream, arguments.robot if arguments.shared is None else SHARED)
     source = f'{key.writer}/{key.stream}'
     topic = await asyncio.to_thread(KafkaTopic, settings, name, source, timeout_s)

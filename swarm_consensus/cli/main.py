@@ -1,4 +1,4 @@
-"""The command `swarm`: finds the verb and runs it."""
+"""Entry point of the `swarm` command: finds the verb and runs it."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """
     Run the command line.
 
-    :param arguments: without the name of the program; None: those of the process.
+    :param arguments: arguments without the program name; None uses `sys.argv`.
     :return: exit code.
     """
     escape_unencodable()
@@ -75,8 +75,8 @@ def _run(given: list[str]) -> int:
         print(error, file=sys.stderr)
         return 1
     except BrokenPipeError:
-        # Whoever read our output has enough (`swarm params | head`). Nothing more can be said,
-        # also not by the interpreter when it flushes at its end.
+        # The reader closed the pipe (`swarm params | head`). Redirect stdout so that the
+        # interpreter's final flush does not fail as well.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
 

@@ -1,4 +1,4 @@
-"""Let an assistant read the swarm, and change what swarm.yaml grants (Model Context Protocol)."""
+"""Serve Model Context Protocol tools that read the swarm and make granted changes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Show who is there, who leads and who votes, or change who votes."""
+"""Show the members, the leader and the voters, or change the voters."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from swarm_consensus.runtime.events import Peer, RobotStatus
     from swarm_consensus.views.values import RobotRow
 
-# Robots say once a second whether they see.
+# Robots report their perception health once per second.
 LISTEN_S = 3.0
 
 
@@ -41,9 +41,9 @@ def changed(
     arguments: argparse.Namespace, voters: Sequence[str], learners: Sequence[str]
 ) -> tuple[list[str], list[str]]:
     """
-    Return the voters and learners that the arguments ask for.
+    Return the voters and learners after applying the arguments.
 
-    :raises ValueError: a robot is not what its argument says that it is.
+    :raises ValueError: a robot's current role does not fit the option.
     """
     new_voters, new_learners = list(voters), list(learners)
     for option, source, target in (
@@ -75,12 +75,12 @@ def describe(
     problems: Mapping[str, str] = MappingProxyType({}),
 ) -> list[str]:
     """
-    Return a line for each member, as the robot that was asked sees it, and what to type where
-    swarm.yaml and the log name different robots.
+    Return one line per member as seen by the queried robot, plus the commands to run if swarm.yaml
+    and the Raft log list different robots.
 
-    :param namespace: of that robot, where it is not its name.
-    :param sees: what robots say of their evidence (`RobotRow.sees`), by robot.
-    :param admission: what that robot itself says of it (`RobotRow.admission`).
+    :param namespace: namespace of the queried robot, if it differs from its name.
+    :param sees: perception health (`RobotRow.sees`), by robot.
+    :param admission: admission status reported by the queried robot (`RobotRow.admission`).
     :param problems: why robots make no progress (`RobotRow.problem`), by robot.
     """
     alive = set(status.alive)
@@ -91,7 +91,7 @@ def describe(
         f'{", changing its membership" if status.changing_membership else ""}'
     ]
     members = (*status.voters, *status.learners)
-    # Who has just left, and was in no file, is nobody any more.
+    # Omit guests that have left and were never in swarm.yaml.
     known = {peer.robot for peer in status.peers if peer.state is not None or not peer.guest}
     others = sorted({*known, status.robot} - {*members})
     for robot in (*members, *others):
@@ -126,7 +126,7 @@ def describe(
 def _commands(
     robot: str, namespace: str, missing: Sequence[str], gone: Sequence[str], guests: Sequence[str]
 ) -> list[str]:
-    """Return how robots are let into the log and let go."""
+    """Return the commands that add robots to the Raft membership or remove them."""
     asked = f'swarm members --robot {robot}' + (f' --namespace {namespace}' if namespace else '')
     lines = []
     if missing:
@@ -142,7 +142,7 @@ def _commands(
 
 
 def _state(peer: Peer, alive: bool) -> str:
-    """Return how another robot is, in words."""
+    """Describe the state of a peer."""
     if peer.state is None:
         return 'never heard'
     state = peer.state.name.lower()
@@ -150,7 +150,7 @@ def _state(peer: Peer, alive: bool) -> str:
 
 
 def _rows(listener: Listener, robots: Sequence[str]) -> dict[str, RobotRow]:
-    """Return what robots say on /diagnostics, as soon as all have, or after a while."""
+    """Return the robots' /diagnostics rows once all have reported, or after a timeout."""
     deadline = time.monotonic() + LISTEN_S
     while True:
         found = {row.robot: row for row in listener.look().robots if row.sees}
@@ -161,9 +161,9 @@ def _rows(listener: Listener, robots: Sequence[str]) -> dict[str, RobotRow]:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Only here: `swarm --help` must not wait for ROS.
+    # Imported late, so that `swarm --help` does not wait for ROS.
     from swarm_consensus.live.listener import Listener
 
     async def question(client: AsyncioSwarmClient) -> int:
@@ -174,7 +174,7 @@ def run(arguments: argparse.Namespace) -> int:
             if not answer.status.answered:
                 print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
                 return 1
-            # The newest status may be of the moment before.
+            # The latest status may predate the change.
             status = replace(
                 status,
                 voters=answer.voters,

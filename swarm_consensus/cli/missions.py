@@ -1,4 +1,4 @@
-"""Begin, watch, signal, query and cancel missions."""
+"""Start, watch, signal, query and cancel missions."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def row(mission: MissionReport) -> str:
-    """Return the line of a mission in a list."""
+    """Format a mission as a list row."""
     if mission.error or mission.reason:
         told = f'{mission.error} {mission.reason}'.strip()
     else:
@@ -55,9 +55,9 @@ def row(mission: MissionReport) -> str:
 
 def given(text: str, what: str) -> object:
     """
-    Return what JSON on the command line says.
+    Parse a JSON command-line argument.
 
-    :raises ValueError: it is no JSON.
+    :raises ValueError: the text is not valid JSON.
     """
     try:
         value: object = json.loads(text)

@@ -1,4 +1,4 @@
-"""Show the map of objects that all robots have together."""
+"""Show the robots' shared object map."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def cells(each: MapObject) -> tuple[str, ...]:
-    """Return what the table says of an object."""
+    """Return the table cells for an object."""
     speed = math.hypot(*each.velocity)
     return (
         each.id,
@@ -46,12 +46,12 @@ def cells(each: MapObject) -> tuple[str, ...]:
 
 
 def table(found: ObjectList) -> list[str]:
-    """Return the lines of the table; places are in m."""
+    """Return the lines of the table; positions are in m."""
     rows = [HEAD, *([escaped(cell) for cell in cells(each)] for each in found.objects)]
     widths = [max(len(row[column]) for row in rows) for column in range(len(HEAD))]
     return [
         '  '.join(
-            # Numbers stand below each other.
+            # Right-align the numeric columns.
             cell.rjust(width) if 2 <= column <= 6 else cell.ljust(width)
             for column, (cell, width) in enumerate(zip(row, widths, strict=True))
         ).rstrip()
@@ -60,7 +60,7 @@ def table(found: ObjectList) -> list[str]:
 
 
 def line(change: ObjectChange) -> str:
-    """Return the line of a change."""
+    """Format a change as one line."""
     kind, each = change.kind.value, change.object
     if change.id != each.id:
         return f'{kind:<8}  {change.id} is {each.id}'

@@ -1,4 +1,4 @@
-"""Show all parameters with default, unit, range and meaning."""
+"""Show all parameters with their default, unit, range and description."""
 
 from __future__ import annotations
 

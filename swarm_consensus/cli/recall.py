@@ -1,4 +1,4 @@
-"""Ask what the robots remember."""
+"""Search the robots' memories."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def line(found: RecalledMemory) -> str:
-    """Return the line of a memory."""
+    """Format a memory as one line."""
     at = datetime.fromtimestamp(found.time).isoformat(' ', 'seconds')
     place = f'  at {found.place[0]:.1f}, {found.place[1]:.1f}' if found.place else ''
     details = [f'{name.replace("_", " ")} {target}' for name, target in found.relations]
@@ -114,7 +114,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def shown(answer: MemoryList, with_things: bool, folder: Path | None) -> int:
-    """Print an answer, and save its pictures in a folder; returns the exit code."""
+    """Print an answer, save its images to a directory, and return the exit code."""
     if not answer.status.answered:
         print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
         return 1
@@ -132,7 +132,7 @@ def shown(answer: MemoryList, with_things: bool, folder: Path | None) -> int:
 
 
 def _save(picture: bytes, folder: Path) -> int:
-    # Named by its content, it overwrites no other picture.
+    # Name the file by its content hash, so that it overwrites no other image.
     file = folder / f'{blake2b(picture, digest_size=8).hexdigest()}.jpg'
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -145,7 +145,7 @@ def _save(picture: bytes, folder: Path) -> int:
 
 
 def _coverage(answer: MemoryList) -> str:
-    """Return who stands behind an answer."""
+    """Summarize which robots contributed to an answer."""
     heard = len(answer.answered) + len(answer.skipped)
     parts = [f'{heard} of {heard + len(answer.silent) + len(answer.rejected)} robots']
     for words, robots in (

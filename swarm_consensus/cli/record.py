@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     try:
         import mcap  # noqa: F401
@@ -43,7 +43,7 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.live.bag import Bag, record
 
     stop = threading.Event()
-    # A terminal that closes, as that of a lost SSH connection, ends it in order as well.
+    # Also stop cleanly when the terminal closes, e.g. after a lost SSH connection.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: stop.set())
     path = arguments.output

@@ -1,4 +1,4 @@
-"""Have a robot remember something."""
+"""Store a memory on a robot."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def _relation(text: str) -> tuple[str, str]:
 
 
 def _picture(file: str) -> bytes:
-    # Only here: `swarm --help` must not wait for numpy.
+    # Imported late, so that `swarm --help` does not wait for numpy.
     from swarm_consensus.inference.compressed import decode
     from swarm_consensus.inference.errors import FrameError
     from swarm_consensus.inference.thumbnails import image_of, thumbnail

@@ -1,4 +1,4 @@
-"""Run recorded robots again, or explain a mission from the event log."""
+"""Replay robot recordings, or explain a mission from the event log."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.recording.replay import Replayed
 
 SHOWN_CHARACTERS_MAX = 1_000
-# Ahead of the first difference.
+# Characters shown before the first difference.
 CONTEXT_CHARACTERS = 100
 
 
@@ -39,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def describe(found: Replayed, quiet: bool = False) -> list[str]:
-    """Return what came of a replay, in lines."""
+    """Return the result of a replay as lines of text."""
     lines = [
         f'{found.robot}, boot {found.incarnation}: {found.calls} calls in {found.seconds:.1f} s'
         f'{"" if found.whole or found.divergence or found.damage else ", cut off"}, '
@@ -82,13 +82,13 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
 
 def _files(paths: Sequence[Path]) -> Iterator[Path]:
     for path in paths:
-        # An empty folder is said to be no recording, as a file would be.
+        # Yield an empty directory itself, so that it is reported as not a recording.
         listed = path.is_dir() and not (path / 'metadata.yaml').exists()
         yield from (sorted(path.glob('*.mcap')) if listed else ()) or (path,)
 
 
 def _refuse_sensor_data(path: Path) -> None:
-    """Raise ValueError for what `swarm feed` plays; only its content tells an MCAP file apart."""
+    """Raise ValueError for `swarm feed` input, except MCAP files, which differ only in content."""
     found = format_of(path) if path.exists() and path.suffix != '.mcap' else None
     if found is not None:
         raise ValueError(
@@ -114,7 +114,7 @@ def _explain(folders: Sequence[Path], mission: str) -> int:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; 0: all is the same, 1: something is not, 2: a file is damaged or none."""
+    """Run the verb; return 0 if identical, 1 if different, 2 for a damaged or invalid file."""
     if arguments.mission is not None:
         return _explain(arguments.file, arguments.mission)
     try:

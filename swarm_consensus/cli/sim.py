@@ -1,4 +1,4 @@
-"""Run robots in a simulation: a search with cameras, or those of a swarm.yaml."""
+"""Simulate a camera search or the robots of a swarm.yaml."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; 0 unless robots contradict each other, or do not come to an end."""
+    """Run the verb; return 0 unless the robots contradict each other or fail to finish."""
     from swarm_consensus.composition.problems import SwarmFileError
     from swarm_consensus.transport.key_files import KeysError
 
@@ -122,7 +122,7 @@ def _refuse(arguments: argparse.Namespace, names: str, reason: str) -> None:
 
 
 def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
-    """Return the swarm of a file, with the options that override its settings."""
+    """Load a swarm file and apply the command-line overrides."""
     from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
     from swarm_consensus.composition.swarm_file import load_swarm
     from swarm_consensus.composition.value_check import check_value
@@ -158,7 +158,7 @@ def _ros(arguments: argparse.Namespace) -> int:
     swarm = _swarm(arguments, arguments.file)
     specs = simulated(with_tasks_at_objects(swarm) if arguments.tasks else swarm)
     values = with_defaults(specs[0].parameters)
-    # The node would say what is wrong, too, but the robots would have begun by then.
+    # Validate now: the node would report errors only after the robots have started.
     arena_from(values)
     problem = missing(render=values['camera_rate'] != 0.0)
     if problem:

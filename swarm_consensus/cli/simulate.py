@@ -1,4 +1,4 @@
-"""Test the protocols: run random swarms with faults on virtual time."""
+"""Test the protocols: run random swarms with injected faults in virtual time."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ TRACE_LINES_MAX = 10_000_000
 
 @value
 class _Kind:
-    """What is simulated: how a seed of it is run, and what is said of it."""
+    """A kind of simulation: the functions that run a seed and report on it."""
 
     run_seed: Callable[[int, int], tuple[Any, Exception | None, Any]]
     outcome_of: Callable[[int], Outcome]
@@ -70,7 +70,7 @@ def run(arguments: argparse.Namespace) -> int:
     if report is not None:
         print(kind.description(report))
         return 0
-    assert error is not None  # a run ends with the one or the other
+    assert error is not None  # a run yields either a report or an error
     if arguments.trace:
         print(f'{type(error).__name__}: {error}', file=sys.stderr)
     else:
@@ -79,7 +79,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _many(kind: _Kind, first: int, count: int, jobs: int) -> int:
-    """Run many seeds with a progress bar; returns the exit code."""
+    """Run many seeds with a progress bar and return the exit code."""
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
 
@@ -101,7 +101,7 @@ def _many(kind: _Kind, first: int, count: int, jobs: int) -> int:
                 totals.update(outcome.totals)
                 if outcome.error:
                     failed.append(outcome)
-                    # People read it while the others still run.
+                    # Print failures immediately, while the other seeds are still running.
                     text = f'seed {outcome.seed}: {outcome.error[:400]}'
                     progress.console.print(text, markup=False, highlight=False)
     except BrokenProcessPool:

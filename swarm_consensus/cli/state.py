@@ -50,7 +50,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def row(item: SharedItem) -> str:
-    """Return the line of what stands under a key in one type."""
+    """Format one key and its value of one type as a list row."""
     name = item.kind.name.lower()
     if name == 'counter':
         return f'{name:<9} {item.key}  {item.count}'
@@ -58,7 +58,7 @@ def row(item: SharedItem) -> str:
 
 
 def lines(event: SharedEvent) -> list[str]:
-    """Return the lines of a change."""
+    """Format a change as lines of text."""
     if event.missed:
         return ['missed    changes before are missing; list the keys again']
     return [row(item) for item in event.items] or [f'removed   {event.key}']

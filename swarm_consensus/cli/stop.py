@@ -1,4 +1,4 @@
-"""Stop all robots and say who is at rest, or release the stop."""
+"""Stop all robots and report which are at rest, or release the stop."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from swarm_consensus.client import FleetMotion, RobotMotion
 
 FIND_S = 5.0
-# For the answer which stops hold, at first.
+# Initial timeout for querying the active stops.
 LOOK_S = 1.0
 
 
@@ -48,9 +48,9 @@ def run(arguments: argparse.Namespace) -> int:
     if not arguments.timeout > 0.0:
         print(f'--timeout is {arguments.timeout:g} s, must be greater than 0', file=sys.stderr)
         return 2
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Only here: `swarm --help` must not wait for ROS.
+    # Imported late, so that `swarm --help` does not wait for ROS.
     from swarm_consensus.client.discovery import find_robots
 
     robots = arguments.robot or find_robots(max(FIND_S, arguments.timeout))
@@ -63,9 +63,9 @@ def run(arguments: argparse.Namespace) -> int:
 
 async def _tell_all(robots: list[str], stop: bool, timeout: float) -> list[FleetMotion]:
     """
-    Tell each robot, as some may not hear the others.
+    Send the request to each robot directly, since the swarm may be partitioned.
 
-    :param stop: False: only ask how the robots move.
+    :param stop: False only queries the robots' motion.
     """
     from swarm_consensus.client import FleetMotion, SwarmClient, SwarmClientError
 
@@ -91,9 +91,9 @@ async def _stop(robots: list[str], arguments: argparse.Namespace) -> int:
 
 def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
     """
-    Return a line for each robot and each stop, and whether all are at rest.
+    Return report lines for the robots and stops, and whether all robots are at rest.
 
-    Each answer is true, so a robot that one of them has not heard may stand in another one.
+    The answers are merged, since a robot missing from one may appear in another.
     """
     from swarm_consensus.protocols.stop import HELD
 
@@ -101,7 +101,7 @@ def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
     for answer in answers:
         for each in answer.robots:
             known = robots.get(each.robot)
-            # In a swarm with an older release, only the held robot itself knows of its hold.
+            # In a swarm with an older release, only the held robot itself reports its hold.
             if known is None or known.motion is None or each.reason.startswith(HELD):
                 robots[each.robot] = each
     lines = []
@@ -117,7 +117,7 @@ def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
 
 
 async def _look(robots: list[str], timeout: float) -> list[FleetMotion]:
-    """Ask which stops hold, and for longer where no robot has answered in time."""
+    """Query the active stops, retrying with a longer timeout if no robot answers."""
     end = time.monotonic() + timeout
     look = LOOK_S
     while True:
@@ -134,7 +134,7 @@ async def _release(robots: list[str], arguments: argparse.Namespace) -> int:
     failed: list[str] = []
     stops: list[str] = []
     if not arguments.release_alone:
-        # By their names, so that a stop which somebody calls meanwhile holds.
+        # Release stops by name, so that a stop issued in the meantime stays active.
         answers = await _look(robots, arguments.timeout)
         stops = sorted({stop for answer in answers for stop in answer.stops})
         if not stops:
@@ -157,7 +157,7 @@ async def _release(robots: list[str], arguments: argparse.Namespace) -> int:
 
     for robot in robots:
         await release(robot, arguments.release_alone)
-    # A guest does not learn from the log what the others have released.
+    # Guests do not receive releases through the Raft log.
     stops = sorted(released)
     for robot in guests if stops else ():
         await release(robot, alone=True)

@@ -54,7 +54,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def row(state: TaskState) -> str:
-    """Return the line of a task."""
+    """Format a task as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
     reason = f'  {state.reason}' if state.reason else ''
     return f'{state.status.name:<9} {state.task}  {who}{reason}'

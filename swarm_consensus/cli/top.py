@@ -15,11 +15,11 @@ from swarm_consensus.views.values import Snapshot
 if TYPE_CHECKING:
     from swarm_consensus.live.listener import Listener
 
-# What robots tell of themselves comes once a second; and a decision more makes no haste.
+# Minimum and maximum time to listen; robots report their status once per second.
 LISTEN_S, LISTEN_MAX_S = 3.0, 10.0
-# States of robots that nobody expects to hear.
+# Robots in these states are not expected to report.
 AWAY = ('left', 'dead')
-# Of a terminal that is none.
+# Width to use when the output is not a terminal.
 WIDTH = 140
 
 
@@ -47,9 +47,9 @@ def run(arguments: argparse.Namespace) -> int:
     if not 0.05 <= arguments.period <= 60.0:
         print(f'--period is {arguments.period:g} s, give 0.05 to 60', file=sys.stderr)
         return 2
-    # Loopback unless the user's environment opens it, as everywhere.
+    # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    # Only here: `swarm --help` must not wait for ROS.
+    # Imported late, so that `swarm --help` does not wait for ROS.
     from rich.console import Console
     from rich.live import Live
 
@@ -75,7 +75,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _listen(listener: Listener) -> Snapshot:
-    """Return how all stands once every robot was heard that should be, or the time is over."""
+    """Return a snapshot once all expected robots have reported, or after a timeout."""
     begun = time.monotonic()
     while True:
         snapshot = listener.look()

@@ -1,4 +1,4 @@
-"""Make another robot the leader."""
+"""Transfer leadership to another robot."""
 
 from __future__ import annotations
 

@@ -126,14 +126,14 @@ def run_nodes(
     programs: Sequence[Command] = (),
 ) -> int:
     """
-    Run nodes until a signal comes or nothing is left; return the exit code.
+    Run nodes until a signal arrives or all have exited; return the exit code.
 
-    :param log_level: of the nodes; '': as ROS has it.
-    :param respawn: restart what dies.
-    :param ready_timeout: s to wait for all robots to follow a leader, with their models loaded,
-        before saying who does not; 0: do not wait.
-    :param stop_timeout: s that a node may take to end before it is killed.
-    :param programs: further processes, which get the middleware settings of the nodes.
+    :param log_level: log level of the nodes; '' uses the ROS default.
+    :param respawn: whether to restart nodes that die.
+    :param ready_timeout: seconds to wait for all robots to follow a leader and load their models
+        before reporting those that are not ready; 0 skips the wait.
+    :param stop_timeout: seconds that a node may take to exit before it is killed.
+    :param programs: additional processes, which inherit the nodes' middleware settings.
     """
     running = already_running(swarm, specs)
     if running:
@@ -150,7 +150,7 @@ def run_nodes(
             replace(each, environment={**commands[0].environment, **each.environment})
             for each in programs
         ]
-        # The nodes' environment is ours too: readiness is heard with the same middleware.
+        # Adopt the nodes' environment, so that the readiness check uses the same middleware.
         os.environ.update(commands[0].environment)
         return _Run(
             swarm,
@@ -167,7 +167,7 @@ def _names(joined: str | None) -> list[str] | None:
 
 
 def _log_variables(color: bool) -> dict[str, str]:
-    """Return how nodes write their log: our prefix says who and theirs need not."""
+    """Return the nodes' logging variables; the format omits the name, which we prefix."""
     wanted = {
         'RCUTILS_COLORIZED_OUTPUT': '1' if color else '0',
         'RCUTILS_CONSOLE_OUTPUT_FORMAT': '[{severity}] {message}',
@@ -205,7 +205,7 @@ class _Run:
         )
 
     def run(self) -> int:
-        """Run until a signal comes or nothing is left; return the exit code."""
+        """Run until a signal arrives or all processes have exited; return the exit code."""
         numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
         before = {number: signal.signal(number, self._on_signal) for number in numbers}
         try:
@@ -245,7 +245,7 @@ class _Run:
     def _say_ready(self) -> None:
         if self._ready_timeout <= 0:
             return
-        # Late, as it is worth half a second and the nodes are starting meanwhile.
+        # Imported late: it takes half a second, during which the nodes can already start.
         from swarm_consensus.cli._readiness import wait_until_ready
 
         topics = {
@@ -267,7 +267,7 @@ class _Run:
         }
 
         def ended(standing: Standing) -> list[str]:
-            """Return who is still waited for and has ended for good."""
+            """Return the awaited nodes that have exited permanently."""
             silent = [f'{robot}/{CONSENSUS_NODE}' for robot in standing.silent]
             states = self._supervisor.states()
             return [label for label in (*silent, *standing.loading) if states[label].phase in _OVER]
@@ -280,7 +280,7 @@ class _Run:
         said = ''
 
         def late(standing: Standing) -> None:
-            """Say who is not ready yet, and again when that has changed."""
+            """Report the nodes that are not ready, whenever that changes."""
             nonlocal said
             why = self._why_late(standing, ended(standing))
             if why != said:
@@ -303,7 +303,7 @@ class _Run:
         self._console.say(f'ready after {standing.elapsed:.1f} s: {heard}, {how}')
 
     def _why_late(self, standing: Standing, gone: Sequence[str]) -> str:
-        """Return who is not ready, and why."""
+        """Describe which nodes are not ready, and why."""
         heard = f'{len(standing.heard)} of {len(standing.heard + standing.silent)} robots heard'
         if gone:
             have = 'has' if len(gone) == 1 else 'have'
@@ -323,7 +323,7 @@ class _Run:
         return f'no leader yet: {heard}, {where}'
 
     def _end(self) -> None:
-        """End all; a second signal ends them the hard way."""
+        """Stop all processes; a second signal kills them."""
         if self._all_ended():
             self._console.say('nothing is left to run')
             return

@@ -1,16 +1,16 @@
 """
-Propose, decide, read and watch from Python: what a behaviour needs of its robot's consensus_node.
+Python client for a robot's consensus_node: propose, decide, read and watch.
 
 `SwarmClient(node)` works inside an rclpy node; `SwarmClient.connect(robot='robot_1')` works in a
-plain asyncio program. Both have the same methods and give the same values.
+plain asyncio program. Both have the same methods and return the same values.
 
-Rules: what the swarm answers is a value with a status, also where it is NO_QUORUM; an exception
-means that no answer came from a robot at all, or that it was asked wrongly. Every request ends.
-A request that got no answer is repeated with the same id, which the swarm applies once.
+Every answer from the swarm is a value with a status, even NO_QUORUM. An exception means that no
+robot answered or that the request was invalid. Every request terminates. An unanswered request is
+retried with the same id, so the swarm applies it once.
 
-A method is written once, for rclpy, in the module of its feature. `twins.py` derives the one for
-asyncio, and `features.py` lists the features that are an attribute of both clients. What takes
-several requests is a coroutine that runs in either (`loops.py`).
+Each method is written once, for rclpy, in its feature's module. `twins.py` derives the asyncio
+version, and `features.py` lists the features that both clients have as attributes. Operations with
+several requests are coroutines that run in either client (`loops.py`).
 """
 
 from swarm_consensus.client.administration import Member

@@ -1,4 +1,4 @@
-"""The members of the swarm: who is there, who leads and who votes."""
+"""Client methods for swarm membership: liveness, leader and voters."""
 
 from __future__ import annotations
 
@@ -22,11 +22,12 @@ from swarm_consensus.srv import ChangeMembership, TransferLeadership
 @value
 class Member:
     """
-    The state of a robot of the swarm.
+    The state of one robot in the swarm.
 
-    :param alive: the robot is there.
-    :param incarnation: number of its boot, higher after each restart; 0: the robot was never heard.
-    :param guest: neither swarm.yaml nor the log names it.
+    :param alive: whether the robot is alive.
+    :param incarnation: boot number, which increases with each restart; 0 if the robot was never
+        seen.
+    :param guest: whether the robot is in neither swarm.yaml nor the Raft log.
     """
 
     robot: str
@@ -36,19 +37,19 @@ class Member:
 
 
 class MemberChanges:
-    """Finds which robots have changed from one status of the swarm to the next."""
+    """Detects which robots have changed between successive swarm statuses."""
 
     def __init__(self) -> None:
         self._known: dict[str, Member] = {}
 
     def take(self, status: SwarmStatus) -> list[Member]:
-        """Return how those robots are that have changed."""
+        """Return the new state of each robot that has changed."""
         now = {
             peer.robot: Member(peer.robot, peer.alive, peer.incarnation, peer.guest)
             for peer in status.peers
         }
         now[status.robot] = Member(status.robot, True, status.incarnation, status.guest)
-        # A guest that has left is forgotten soon: it is told once, and forgotten here as well.
+        # A guest that has left soon disappears from the status: report it once, then drop it.
         gone = [
             Member(robot, False, member.incarnation, member.guest)
             for robot, member in self._known.items()
@@ -68,14 +69,14 @@ class MemberChanges:
             known is None
             or (known.alive, known.guest) != (member.alive, member.guest)
             or (
-                # Another robot may not have heard of it yet.
+                # Ignore lower values: another robot may not know of the restart yet.
                 member.incarnation > known.incarnation
             )
         )
 
 
 class AdministrationMethods(ClientMethods):
-    """What `SwarmClient` can do with the members of the swarm."""
+    """`SwarmClient` methods for swarm membership."""
 
     def member_changes(self) -> Stream[Member]:
         """Iterate over the states of all robots of the swarm, and then over each change."""
@@ -95,10 +96,10 @@ class AdministrationMethods(ClientMethods):
         self, target: str = '', *, timeout: float = 2.0
     ) -> PollingFuture[Leadership]:
         """
-        Make another robot the leader, for example before this one is switched off.
+        Transfer leadership to another robot, for example before shutting this one down.
 
-        :param target: a voter; empty: the fittest one.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
+        :param target: a voter; empty selects the fittest one.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `Leadership`.
         """
         return self._connection.ask(
@@ -114,10 +115,10 @@ class AdministrationMethods(ClientMethods):
         self, voters: Sequence[str], learners: Sequence[str] = (), *, timeout: float = 10.0
     ) -> PollingFuture[Members]:
         """
-        Choose which robots vote and which only hold the log; a robot in neither list leaves.
+        Set the voters and learners; a robot in neither list is removed.
 
-        :param voters: each must be a voter or a learner already.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
+        :param voters: robots that vote; each must already be a voter or a learner.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `Members`.
         """
         return self._connection.ask(

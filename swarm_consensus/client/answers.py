@@ -1,4 +1,4 @@
-"""What all answers of the swarm have in common: a status, and the reason where there is none."""
+"""Base classes of all answers from the swarm: a status, and a reason on failure."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from swarm_consensus.decision.types import Status
 
 
 class Answer:
-    """An answer to a question; the class says when its status is DECIDED."""
+    """Answer to a request; each subclass defines when its status is DECIDED."""
 
     __slots__ = ()
-    # What was asked, for people.
+    # Name of the request's target, used in error messages.
     _asked = 'the swarm'
 
     status: Status
@@ -20,9 +20,9 @@ class Answer:
 
     def raise_for_status(self) -> Self:
         """
-        Return itself if its status is DECIDED.
+        Return self if the status is DECIDED.
 
-        :raises NoAnswerError: it is another one; with status and reason.
+        :raises NoAnswerError: the status is not DECIDED; includes the status and reason.
         """
         if self.status is not Status.DECIDED:
             raise NoAnswerError(self._asked, self.status, self.reason)
@@ -30,11 +30,11 @@ class Answer:
 
 
 class Outcome(Answer):
-    """What became of a change."""
+    """Result of a change request."""
 
     __slots__ = ()
 
     @property
     def done(self) -> bool:
-        """Whether it was done."""
+        """Whether the change was applied."""
         return self.status is Status.DECIDED

@@ -1,9 +1,10 @@
 """
-The way between an event loop and a client that lives in a thread: all of rclpy happens there.
+Bridge between an event loop and a client thread that runs rclpy.
 
-The event loop only gets finished values. It asks by itself what was asked in the thread before,
-which saves a change of threads. The thread and its ROS context are the client's own, so a program
-may use rclpy otherwise as it likes. If the thread fails, all calls and iterators fail at once.
+The event loop receives only finished values. Once a service has answered, further requests are sent
+directly from the loop, which saves a thread switch. The client owns its thread and ROS context, so
+the program can use rclpy independently. If the thread fails, all calls and iterators fail
+immediately.
 """
 
 from __future__ import annotations
@@ -29,11 +30,11 @@ T = TypeVar('T')
 
 class Bridge:
     """
-    Carries requests to a client in a thread of its own, and values back into the event loop.
+    Passes requests to a client in its own thread, and results back to the event loop.
 
-    :param node_name: of the node in the thread.
-    :param ros_arguments: for that node, such as `['-r', 'decision:=verdicts']`.
-    :param make_client: makes the client on that node.
+    :param node_name: name of the node in the thread.
+    :param ros_arguments: ROS arguments of the node, such as `['-r', 'decision:=verdicts']`.
+    :param make_client: creates the client on that node.
     """
 
     def __init__(
@@ -44,19 +45,19 @@ class Bridge:
         self._inboxes: set[_Inbox[Any]] = set()
         self._waiters: set[asyncio.Future[Any]] = set()
         self._returns: _Returns | None = None
-        # What was answered before, so that all that it needs of ROS is there.
+        # Services that have answered before, so their ROS entities already exist.
         self._known: set[object] = set()
 
     @property
     def is_open(self) -> bool:
-        """Whether the thread runs."""
+        """Whether the thread is running."""
         return self._thread is not None and self._thread.failure is None
 
     async def open(self) -> None:
         """
-        Begin the thread.
+        Start the thread.
 
-        :raises RuntimeError: it runs already.
+        :raises RuntimeError: the thread is already running.
         """
         if self._thread is not None:
             raise RuntimeError('this client is in use; make another one')
@@ -68,7 +69,7 @@ class Bridge:
         try:
             self._thread = await asyncio.shield(opening)
         except asyncio.CancelledError:
-            # The thread starts all the same, and must not be left behind.
+            # The thread starts despite the cancellation and must not be leaked.
             self._thread = await opening
             await self.close()
             raise
@@ -80,33 +81,33 @@ class Bridge:
             inbox.end(_thread_error(cause))
 
     async def close(self) -> None:
-        """End what is under way, and the thread; harmless when repeated."""
+        """Abort pending calls and stop the thread; idempotent."""
         thread, self._thread = self._thread, None
         for inbox in tuple(self._inboxes):
             inbox.end()
         if thread is not None:
-            # A cancelled program must not leave the thread behind. So this begins now, and not as a
-            # task, which could be cancelled before it begins.
+            # Cancellation must not leak the thread, so start closing it now: a task could be
+            # cancelled before it starts.
             closing = asyncio.get_running_loop().run_in_executor(None, thread.close)
             try:
                 await asyncio.shield(closing)
             finally:
-                # The thread may have ended before it began these calls.
+                # The thread may have stopped before it started these calls.
                 for waiter in self._waiters:
                     _refuse(waiter, ClientClosedError('the client was closed'))
 
     def in_loop(self, callback: Callable[..., object]) -> Callable[..., None]:
-        """Return what has a function called in the event loop, from any thread."""
+        """Wrap a callback so that any thread can schedule it in the event loop."""
         loop = asyncio.get_running_loop()
         return lambda *values: _in_loop(loop, callback, *values)
 
     async def ask(self, start: Callable[[Any], PollingFuture[T]], service: object = None) -> T:
         """
-        Return what a future brings that is made in the thread.
+        Start a call in the client thread and return its result.
 
-        :param start: makes it, given the client.
-        :param service: names what is asked, where that is always the same service; once it has
-            answered, the future is made here.
+        :param start: takes the client and returns the call's future.
+        :param service: identifies the service if the call always uses the same one; once it has
+            answered, later calls start in the event loop.
         """
         waiter, cancel = self._begin(start, service)
         try:
@@ -121,7 +122,7 @@ class Bridge:
         return answer
 
     def spawn(self, start: Callable[[Any], PollingFuture[T]]) -> asyncio.Future[T]:
-        """Like `ask`, but the work starts at once, even if the event loop is blocked next."""
+        """Like `ask`, but start immediately, even if the event loop blocks afterwards."""
         waiter, cancel = self._begin(start, None)
 
         def ended(_: object) -> None:
@@ -149,7 +150,7 @@ class Bridge:
 
         def ended(call: PollingFuture[T]) -> None:
             if not call.cancelled():
-                # Taken here, as whoever waited may be gone; else rclpy complains of it.
+                # Retrieve the exception so rclpy does not log it; the caller may be gone.
                 call.exception()
                 returns.put(waiter, call)
 
@@ -169,9 +170,9 @@ class Bridge:
 
     def iterate(self, start: Callable[[Any], Stream[T]]) -> AsyncIterator[T]:
         """
-        Iterate over a stream that is made in the thread.
+        Iterate over a stream that is created in the client thread.
 
-        :param start: makes it, given the client.
+        :param start: takes the client and returns the call's future.
         """
         thread = self._running()
         loop = asyncio.get_running_loop()
@@ -198,7 +199,7 @@ class Bridge:
                     yield value
             finally:
                 self._inboxes.discard(inbox)
-                # In the thread, and so after the stream was made.
+                # Close it in the client thread, so that this runs after the stream is created.
                 thread.run(end, lambda _: None)
 
         return values()
@@ -212,12 +213,12 @@ class Bridge:
 
 
 class _Returns:
-    """Brings the ends of calls into the event loop, which is woken once for all that are there."""
+    """Delivers finished calls to the event loop, with one wake-up per batch."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
         self._ended: deque[tuple[asyncio.Future[Any], PollingFuture[Any]]] = deque()
-        # Taken back before the ends are taken: whoever adds one and finds it set knows it is seen.
+        # Cleared before the queue is drained, so an item added while it is set is never missed.
         self._woken = False
 
     def put(self, waiter: asyncio.Future[T], call: PollingFuture[T]) -> None:
@@ -233,7 +234,7 @@ class _Returns:
 
 
 class _Inbox(Generic[T]):
-    """Values on their way to an async iterator; lives in the event loop."""
+    """Buffer of values for an async iterator; used only in the event loop."""
 
     def __init__(self) -> None:
         self._held: deque[T] = deque()
@@ -273,12 +274,12 @@ class _Inbox(Generic[T]):
 
 class _ClientThread:
     """
-    A ROS context with one node, spinning in a thread, and the client on it.
+    A thread that spins one node, with its own ROS context and client.
 
-    Made and closed outside the event loop, since both block for a moment.
+    Create and close it outside the event loop, since both block briefly.
 
-    :param died: called in the thread with the error that ends it.
-    :ivar failure: that error; None while there is none.
+    :param died: called in the thread with the error that terminates it.
+    :ivar failure: the error that terminated the thread, or None.
     """
 
     def __init__(
@@ -308,7 +309,7 @@ class _ClientThread:
         self._lock = threading.Lock()
         self._stopping = False
         self._tasks = OrderedTasks()
-        # A daemon, so that a program that forgets to close can still end.
+        # A daemon thread lets the program exit even if it does not close the client.
         self._thread = threading.Thread(target=self._spin, name=node_name, daemon=True)
         self._thread.start()
 
@@ -324,7 +325,7 @@ class _ClientThread:
             logging.getLogger(__name__).exception('the thread of the client has failed')
 
     def run(self, work: Callable[[Any], object], failed: Callable[[Exception], object]) -> None:
-        """Have something done in the thread, in order; `failed` is told what it raised."""
+        """Queue `work` to run in the thread, in order; pass any exception to `failed`."""
 
         def attempt() -> None:
             try:
@@ -337,11 +338,11 @@ class _ClientThread:
                 self._tasks.create(self._executor, attempt)
 
     def close(self) -> None:
-        """End the thread and destroy everything; what is under way fails."""
+        """Stop the thread and destroy all entities; pending calls fail."""
         self.run(lambda client: client.close(), lambda _: None)
         with self._lock:
             self._stopping = True
-            self._executor.create_task(lambda: None)  # ends the wait of spin_once
+            self._executor.create_task(lambda: None)  # wakes spin_once
         self._thread.join()
         self.client.close()
         self._executor.shutdown()
@@ -359,7 +360,7 @@ def _in_loop(loop: asyncio.AbstractEventLoop, call: Callable[..., object], *valu
     try:
         loop.call_soon_threadsafe(call, *values)
     except RuntimeError:
-        # The loop was closed under a client that was not: nobody is there to be told.
+        # Ignore the error if the loop was closed before the client: no caller is left.
         if not loop.is_closed():
             raise
 

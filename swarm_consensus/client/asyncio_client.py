@@ -25,17 +25,17 @@ class AsyncioSwarmClient(
     Features,
 ):
     """
-    The swarm, as one robot's consensus_node gives access to it, from an event loop.
+    Asyncio client that accesses the swarm through one robot's consensus_node.
 
-    Use it by `async with`; entering looks for the robot. Cancelling what awaits a request ends
-    the request. Methods must be called in the loop that entered it.
+    Use it with `async with`; entering waits for the robot. Cancelling the awaiting task cancels the
+    request. Methods must be called in the loop that entered the client.
 
-    :param robot: name of the robot to talk to, or of several; see `SwarmClient.connect`.
-    :param namespace: its namespace where that is another.
+    :param robot: name of the robot to connect to, or several names; see `SwarmClient.connect`.
+    :param namespace: the robot's namespace, if it differs from its name.
     :param discovery_timeout: how long to look for the robot, s.
-    :param node_name: of the client's own node; empty: a random one.
-    :param ros_arguments: for that node, such as `['-r', 'decision:=verdicts']`.
-    :raises ValueError: neither robot nor namespace is given, or both.
+    :param node_name: name of the client's node; empty for a random name.
+    :param ros_arguments: ROS arguments of the node, such as `['-r', 'decision:=verdicts']`.
+    :raises ValueError: neither or both of robot and namespace are given.
     """
 
     def __init__(
@@ -60,7 +60,7 @@ class AsyncioSwarmClient(
 
     @property
     def is_open(self) -> bool:
-        """Whether it takes calls: it was entered, is not closed, and its thread has not failed."""
+        """Whether calls are accepted: the client is entered, not closed, and has not failed."""
         return self._bridge.is_open
 
     async def __aenter__(self) -> AsyncioSwarmClient:
@@ -76,5 +76,5 @@ class AsyncioSwarmClient(
         await self.close()
 
     async def close(self) -> None:
-        """End what is under way, and the thread; harmless when repeated."""
+        """Abort pending calls and stop the thread; idempotent."""
         await self._bridge.close()

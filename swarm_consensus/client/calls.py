@@ -1,5 +1,5 @@
 """
-Requests that are under way: sent when the robot is there, repeated when unanswered, always ended.
+Pending requests: sent once the robot is found, retried if unanswered, always terminated.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ from swarm_consensus.client.polling_future import PollingFuture
 T = TypeVar('T')
 
 TICK_S = 0.02
-# DDS repeats what of its discovery was lost every 3 s; a robot may take some rounds to be found.
+# DDS retransmits lost discovery data every 3 s, and finding a robot may take several rounds.
 DISCOVERY_TIMEOUT_S = 10.0
-# The robot answers at its own deadline; its answer is given this long to arrive.
+# Time allowed for a response to arrive after the robot's own deadline.
 GRACE_S = 0.5
-# A request may be lost while endpoints are being matched, which is one-sided at first.
+# A request may be lost during endpoint matching, which is one-sided at first.
 RESEND_S = 1.0
-# An accepted goal is asked for again this often, for a robot that was restarted meanwhile.
+# Interval for resending an accepted goal, in case the robot has restarted.
 RENEW_S = 5.0
-# Of a goal that lasts, the result is asked for again less and less often, down to this: the robot
-# answers every one of these requests when it ends.
+# Maximum backoff between result requests for a long-running goal. The robot answers all of these
+# requests when the goal ends.
 RENEW_LASTING_S = 30.0
 
 
@@ -40,9 +40,9 @@ class Call(ABC, Generic[T]):
     """
     One request.
 
-    :param timeout: for the answer, once the robot is found, s.
-    :param discovery_timeout: to find the robot, s.
-    :param missing: gives the error for a robot that was not found.
+    :param timeout: time to wait for the response once the robot is found, s.
+    :param discovery_timeout: time to wait for the robot to be found, s.
+    :param missing: returns the error for a robot that was not found.
     """
 
     def __init__(
@@ -57,39 +57,39 @@ class Call(ABC, Generic[T]):
         self._discovery_deadline = time.monotonic() + discovery_timeout
         self._resend_at = 0.0
         self._overdue = False
-        # The rest serves callers in other threads than the executor's.
+        # Protects the call against callers outside the executor's thread.
         self._lock = threading.RLock()
 
     @abstractmethod
     def is_ready(self) -> bool:
-        """Return whether the robot is there to be asked."""
+        """Return whether the robot is available for requests."""
 
     @abstractmethod
     def send(self, left: float) -> None:
         """
-        Ask, perhaps again.
+        Send or resend the request.
 
-        :param left: s, until the answer must be there.
+        :param left: time remaining until the deadline, s.
         """
 
     @abstractmethod
     def unanswered(self) -> T:
-        """Return what it means that no answer came, or raise."""
+        """Return the result for a request that got no response, or raise."""
 
     @abstractmethod
     def drop(self) -> None:
-        """Forget what is pending: the call has ended."""
+        """Discard pending requests after the call has ended."""
 
     @property
     def ended(self) -> bool:
-        """Whether the future has its result, or was cancelled by whoever waited."""
+        """Whether the future is done or was cancelled by the caller."""
         return bool(self.future.done() or self.future.cancelled())
 
     def advance(self, now: float) -> None:
         """
-        Do what is due.
+        Send, resend or time out the request, if due.
 
-        :param now: time.monotonic().
+        :param now: current value of time.monotonic().
         """
         with self._lock:
             if self.ended:
@@ -103,7 +103,7 @@ class Call(ABC, Generic[T]):
                 else:
                     return
             if now >= self._deadline:
-                # Where this program was held up, the answer may be there and not taken yet.
+                # Wait one more tick: if this process stalled, the response may be queued.
                 if self._overdue:
                     self.finish(self.unanswered)
                 self._overdue = True
@@ -112,7 +112,7 @@ class Call(ABC, Generic[T]):
                 self.send(max(0.001, self._deadline - GRACE_S - now))
 
     def finish(self, make: Callable[[], T]) -> None:
-        """End with what `make` returns or raises; a call that has ended already stays as it is."""
+        """Complete the call with the result or exception of `make`, unless it has ended."""
         with self._lock:
             if self.ended:
                 return
@@ -125,7 +125,7 @@ class Call(ABC, Generic[T]):
             self.drop()
 
     def fail(self, error: Exception) -> None:
-        """End with an error."""
+        """Fail the call with an error."""
 
         def make() -> T:
             raise error
@@ -140,11 +140,11 @@ class Call(ABC, Generic[T]):
             if self.ended:
                 logging.getLogger(__name__).exception('error after the end of a call')
             else:
-                # Failing drops what is pending, which may raise too.
+                # Failing discards the pending requests, which may also raise.
                 self.attempt(self.fail, error)
 
     def heard(self, again_in: float) -> None:
-        """Take note that the robot has the request; ask again only after `again_in` s."""
+        """Postpone the next resend until `again_in` seconds from now."""
         with self._lock:
             self._resend_at = time.monotonic() + again_in
 
@@ -153,11 +153,11 @@ class ServiceCall(Call[T]):
     """
     A request to a service.
 
-    :param choose: returns the client to use, given how often the request was sent: the service may
-        be that of several robots.
-    :param request: makes the request, given the s that are left for the answer.
-    :param convert: makes the result of the response.
-    :param otherwise: gives the result where no answer came.
+    :param choose: takes the number of attempts so far and returns the client to use, since several
+        robots may offer the service.
+    :param request: builds the request from the remaining time in seconds.
+    :param convert: converts the response to the result.
+    :param otherwise: returns the result if no response arrives.
     """
 
     def __init__(
@@ -195,7 +195,7 @@ class ServiceCall(Call[T]):
 
     def drop(self) -> None:
         for client, pending in self._pending:
-            # rclpy has forgotten those that were answered; it would look through all the others.
+            # Skip answered requests: rclpy has removed them and would scan all the others.
             if not pending.done():
                 client.remove_pending_request(pending)
         self._pending.clear()
@@ -203,7 +203,7 @@ class ServiceCall(Call[T]):
 
 class FoundCall(ServiceCall[T]):
     """
-    Ends as soon as the robot is there, with nothing asked.
+    Call that completes as soon as the robot is found, without sending a request.
 
     :param found: returns the result.
     """
@@ -231,11 +231,11 @@ class FoundCall(ServiceCall[T]):
 
 class GoalCall(Call[T]):
     """
-    A goal of an action; the parameters as in `ServiceCall`.
+    An action goal; see `ServiceCall` for the other parameters.
 
-    :param feedback: called with each feedback, or None.
-    :param rejected: gives the result where the robot does not accept the goal.
-    :param choose: returns the client to use now; None: it is always the same.
+    :param feedback: callback for each feedback message, or None.
+    :param rejected: returns the result if the robot rejects the goal.
+    :param choose: returns the client to use now; None always uses the same one.
     """
 
     def __init__(
@@ -265,7 +265,7 @@ class GoalCall(Call[T]):
     def advance(self, now: float) -> None:
         client = self._client if self._choose is None else self._choose()
         if client is not self._client and not self.ended:
-            # Another robot does not know the goal; the one before may be gone.
+            # Resend the goal after a failover; the previous robot may be gone.
             self._client, self._handle = client, None
             self.heard(0.0)
         super().advance(now)
@@ -274,7 +274,7 @@ class GoalCall(Call[T]):
         return bool(self._client.server_is_ready())
 
     def send(self, left: float) -> None:
-        # The robot may have forgotten the goal before: it was restarted, or never got it.
+        # Cancel the previous goal; the robot may have restarted or never received it.
         self._cancel()
         on_feedback = None if self._feedback is None else self._on_feedback
         sent = self._client.send_goal_async(self._goal(left), on_feedback)
@@ -287,7 +287,7 @@ class GoalCall(Call[T]):
     def _accepted(self, sent: Future) -> None:
         handle = sent.result()
         if self.ended:
-            # Too late; do not leave the robot waiting for nobody.
+            # The call has already ended, so cancel the goal on the robot.
             if handle.accepted:
                 handle.cancel_goal_async()
         elif not handle.accepted:
@@ -300,7 +300,7 @@ class GoalCall(Call[T]):
             )
 
     def _answered(self, handle: ClientGoalHandle, result: Future) -> None:
-        # A goal that was replaced ends too, with the answer of one who no longer waits.
+        # Ignore the result of a goal that has been replaced.
         if handle is self._handle:
             self._handle = None
             self.finish(lambda: self._convert(result.result().result))
@@ -319,11 +319,11 @@ class GoalCall(Call[T]):
 
 class LastingGoalCall(GoalCall[T]):
     """
-    A goal that may last for days, and whose cancellation ends what it is about.
+    A goal that may run for days, and whose cancellation also ends the underlying work.
 
-    So it is cancelled only where whoever waits cancels, and neither at the timeout nor when it is
-    sent anew. A robot that was restarted does not know it any more: it says so when it is asked for
-    the result again, and is sent the goal anew. One that stays away ends the call.
+    It is therefore cancelled only by the caller, never on a timeout or resend. A restarted robot
+    reports the goal as unknown at the next result request, and the goal is resent. The call fails
+    if the robot stays unreachable.
     """
 
     def __init__(self, client: ActionClient, *, discovery_timeout: float, **more: Any) -> None:
@@ -363,7 +363,7 @@ class LastingGoalCall(GoalCall[T]):
             if handle.accepted and self.future.cancelled():
                 handle.cancel_goal_async()
         elif self._handle is not None:
-            # It was sent twice and is known: this one goes along.
+            # Duplicate of a goal that is already accepted; leave it running.
             pass
         elif not handle.accepted:
             self.finish(self._rejected)
@@ -391,11 +391,11 @@ class LastingGoalCall(GoalCall[T]):
 
 class FirstMessageCall(Call[T]):
     """
-    The newest message of a latched topic.
+    Call that waits for the latest message on a latched topic.
 
-    :param subscribe: subscribes, given the callback, and returns what ends that.
-    :param found: whether the robot is there; the timeout counts from then.
-    :param otherwise: makes the result where none comes, or raises.
+    :param subscribe: subscribes with the given callback and returns an unsubscribe function.
+    :param found: returns whether the robot is found, which starts the timeout.
+    :param otherwise: returns the result, or raises, if no message arrives.
     """
 
     def __init__(

@@ -1,9 +1,9 @@
 """
-A robot as the methods of a client reach it: its services, its actions and its topics. It may be one
-of several, of which another one takes its place when it is gone (`failover.py`).
+A client's connection to a robot's services, actions and topics. With several robots, it fails over
+to another when the current one is gone (`failover.py`).
 
-Each entity is made when it is first used. All of them go with the connection, and whatever is
-under way ends then.
+Each entity is created on first use. Closing the connection destroys all entities and ends all
+pending calls.
 """
 
 from __future__ import annotations
@@ -47,12 +47,12 @@ class RobotConnection:
     The connection to a robot; the parameters are those of `SwarmClient`.
 
     :raises ValueError: both robot and namespace are given, or a name is invalid.
-    :ivar node: whose entities are used.
-    :ivar robots: those that may be asked.
-    :ivar topics: of the one that is asked.
-    :ivar group: callback group of all that the client itself does. Functions of the user are called
-        in the default group of the node.
-    :ivar loop: runs what is written as a coroutine.
+    :ivar node: the node that owns the entities.
+    :ivar robots: the robots that can be queried.
+    :ivar topics: topics of the current robot.
+    :ivar group: callback group for the client's internal callbacks. User callbacks run in the
+        node's default group.
+    :ivar loop: runs coroutines.
     """
 
     def __init__(
@@ -67,19 +67,19 @@ class RobotConnection:
         self.node = node
         self.robots = Robots(found or [node.get_namespace()])
         self.group = MutuallyExclusiveCallbackGroup()
-        # Names of the node's own namespace stay relative, so that they can be remapped.
+        # Names in the node's own namespace stay relative, so that they can be remapped.
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
         self.topics = RobotTopics(node, self.robots, self._prefixes)
         self._discovery_timeout = discovery_timeout
         self._calls = Calls(node, self.group)
         self.loop = NodeLoop(node, self._calls)
-        # By their names, and for each robot.
+        # Service clients by name, one per robot.
         self._clients: dict[str, list[Client]] = {}
-        # An action is five endpoints.
+        # Each action client has five endpoints.
         self._actions: dict[str, list[ActionClient]] = {}
         self._publishers: dict[str, Publisher] = {}
         self._watches: set[Watch] = set()
-        # Random only once: asking the system for each hands Python's global lock to other threads.
+        # Seed once: a system call per request would release the GIL to other threads.
         self._request_ids = itertools.count(uuid.uuid4().int)
         self._closed = False
         if self.robots.several:
@@ -87,17 +87,17 @@ class RobotConnection:
 
     @property
     def namespace(self) -> str:
-        """Return the namespace of the robot that is asked now."""
+        """Return the namespace of the current robot."""
         return self.robots.namespaces[self.robots.current]
 
     @property
     def _prefix(self) -> str:
         return self._prefixes[self.robots.current]
 
-    # -- asking -------------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def request_id(self, given: str = '') -> str:
-        """Return the id that the user has given, or one that no other request has."""
+        """Return the given id, or a new unique one if it is empty."""
         return given or f'{next(self._request_ids):032x}'
 
     def ask(
@@ -114,14 +114,14 @@ class RobotConnection:
         """
         Ask a service. A request past a size limit is not sent: its result is a refusal.
 
-        :param kind: its type.
-        :param request: a message, whose `timeout` is set where it has one; or a function that makes
-            the message, given the s that are left for the answer.
-        :param convert: makes the result of the response.
-        :param otherwise: makes the result where no answer came, given the reason.
-        :param timeout: for the answer, once the robot is found, s.
-        :param anywhere: another robot may be asked the same where the first one does not answer.
-        :raises ValueError: a field of the request does not take what was given.
+        :param kind: service type.
+        :param request: request message, whose `timeout` field is set if present; or a function that
+            builds the message from the remaining time in seconds.
+        :param convert: converts the response to the result.
+        :param otherwise: builds the result from the reason if no response arrives.
+        :param timeout: time to wait for the response once the robot is found, s.
+        :param anywhere: whether to retry on another robot if the first does not respond.
+        :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
@@ -155,11 +155,11 @@ class RobotConnection:
         call: Callable[..., GoalCall[T]] = GoalCall,
     ) -> PollingFuture[T]:
         """
-        Send an action a goal; the parameters as in `ask`.
+        Send an action goal; see `ask` for the other parameters.
 
-        :param rejected: makes the result where the robot refuses the goal, given the reason.
-        :param feedback: called with each feedback, or None.
-        :param call: how it is called.
+        :param rejected: builds the result from the reason if the robot rejects the goal.
+        :param feedback: callback for each feedback message, or None.
+        :param call: the `GoalCall` class to use.
         """
         self.check_open()
         make = maker(goal, timeout)
@@ -192,7 +192,7 @@ class RobotConnection:
         )
 
     def clients(self, kind: Any, name: str) -> list[Client]:
-        """Return the clients of a service, one a robot; they are being found from then on."""
+        """Return the clients of a service, one per robot; creating them starts discovery."""
         clients = self._clients.get(name)
         if clients is None:
             clients = self._clients[name] = [
@@ -219,10 +219,10 @@ class RobotConnection:
 
     def find(self, found: T, timeout: float | None) -> PollingFuture[T]:
         """
-        Wait for the robot, or one of them.
+        Wait until one of the robots is found.
 
-        :param found: the result then.
-        :param timeout: s; None: the discovery timeout.
+        :param found: result to return on success.
+        :param timeout: timeout in seconds; None uses the discovery timeout.
         """
         clients = self.clients(Read, 'read')
 
@@ -240,7 +240,7 @@ class RobotConnection:
         )
 
     def _watch_robots(self) -> None:
-        """Keep track of how the robots are, and move on when the one that is asked is gone."""
+        """Track the robots' status, and fail over when the current robot is gone."""
 
         def subscribe(place: int) -> Subscription:
             return self.topics.subscribe_at(
@@ -257,10 +257,10 @@ class RobotConnection:
 
     def publish(self, name: str, message: Any) -> PollingFuture[None]:
         """
-        Publish on a topic that the robot listens to.
+        Publish on a topic that the robot subscribes to.
 
-        :raises ValueError: a field of the message does not take what was given, or the client may
-            ask several robots.
+        :raises ValueError: a field of the message has an invalid value, or the client has several
+            robots.
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
@@ -296,10 +296,10 @@ class RobotConnection:
         otherwise: Callable[[str], T] | None = None,
     ) -> PollingFuture[T]:
         """
-        Return a future of the newest message of a latched topic.
+        Return a future for the latest message on a latched topic.
 
-        :param otherwise: makes the result where the robot is there and does not have the topic,
-            given its namespace; None: all robots have it.
+        :param otherwise: builds the result from the namespace if the robot is found but lacks the
+            topic; None if all robots have the topic.
         """
         robots = self.clients(Read, 'read')
 
@@ -312,7 +312,7 @@ class RobotConnection:
             FirstMessageCall(
                 lambda callback: self.topics.subscribe(kind, name, callback, self.group, depth=1),
                 convert=convert,
-                # What comes instead says something of the robot, so that has to be found first.
+                # The fallback result describes the robot, so the robot must be found first.
                 found=lambda: otherwise is None or robots[self.robots.current].service_is_ready(),
                 otherwise=unanswered,
                 timeout=timeout,
@@ -333,7 +333,7 @@ class RobotConnection:
         latched: bool = True,
         moved: Callable[[], object] | None = None,
     ) -> Watch:
-        """Return a watch that has a function called with each message; see `RobotTopics`."""
+        """Return a watch that calls a function for each message; see `RobotTopics`."""
         self.check_open()
         return self.watch(
             self.topics.subscribe(
@@ -342,7 +342,7 @@ class RobotConnection:
         )
 
     def watch(self, stop: Callable[[], object]) -> Watch:
-        """Return a watch that ends with the client."""
+        """Return a watch that is closed with the client."""
 
         def end() -> None:
             self._watches.discard(watch)
@@ -359,10 +359,9 @@ class RobotConnection:
         newest_only: bool = False,
     ) -> Stream[T]:
         """
-        Return a watch as an iterator, which ends with the client.
+        Return a watch as an iterator that is closed with the client.
 
-        :param begin: begins the watch, given the function that takes the values, and the group that
-            it is called in.
+        :param begin: starts the watch, given a callback for the values and its callback group.
         """
 
         def end() -> None:
@@ -377,10 +376,10 @@ class RobotConnection:
 
     def known(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
         """
-        Return `convert` for the messages that it knows; others are passed over with a warning.
+        Wrap `convert` so that unknown messages are skipped with a warning.
 
-        :param convert: raises ValueError for what only newer versions know.
-        :param what: of the robot it is, for people.
+        :param convert: raises ValueError for values that only newer versions know.
+        :param what: description of the message, used in the warning.
         """
         warned = False
 
@@ -399,14 +398,14 @@ class RobotConnection:
 
         return converted
 
-    # -- the end ------------------------------------------------------------------------------
+    # -- shutdown ----------------------------------------------------------------------------------
 
     def check_open(self) -> None:
-        """Raise ClientClosedError where the client was closed."""
+        """Raise ClientClosedError if the client is closed."""
         self._calls.check_open()
 
     def close(self) -> None:
-        """End what is under way and destroy the entities; harmless when repeated."""
+        """Abort pending calls and destroy the entities; idempotent."""
         if self._closed:
             return
         self._closed = True
@@ -422,10 +421,10 @@ class RobotConnection:
         while self._publishers:
             self.node.destroy_publisher(self._publishers.popitem()[1])
 
-    # -- what it means that nobody answers ------------------------------------------------------
+    # -- diagnosing missing responses --------------------------------------------------------------
 
     def foreign(self) -> str:
-        """Return that requests do not reach the robot, and why; '' where that is not known."""
+        """Return why requests cannot reach the robot, or '' if no cause is known."""
         return foreign(self.node, f'{self._prefix}swarm_status')
 
     def _unanswered(self, timeout: float) -> str:

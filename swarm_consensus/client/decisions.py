@@ -1,4 +1,4 @@
-"""Subjects: what the swarm is asked to decide, what it has decided, and how it stands."""
+"""Client methods for subjects: propose values, read decisions and watch the status."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.runtime.events import RobotStatus
 from swarm_consensus.srv import Propose, Read
 
-# As many past decisions as consensus_node keeps for late subscribers by default.
+# Matches the number of decisions that consensus_node keeps for late subscribers by default.
 DECISIONS_DEPTH = 100
 
 
 class DecisionMethods(ClientMethods):
-    """What `SwarmClient` can do with the subjects that the swarm decides."""
+    """`SwarmClient` methods for the subjects that the swarm decides."""
 
-    # -- asking -------------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def propose(
         self,
@@ -53,14 +53,14 @@ class DecisionMethods(ClientMethods):
         """
         Propose a value for a subject, and wait for the decision.
 
-        :param choice: short text of the value.
-        :param value: further bytes, opaque to the swarm; a text is sent as UTF-8.
-        :param expected_revision: accept the proposal only if this is the revision of the subject
-            (0: nothing is decided yet).
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
-        :param request_id: a proposal is applied once for each id, however often it is sent; empty:
-            a new id. After UNKNOWN, repeat the proposal with the id that you gave it.
-        :returns: the `Decision`; if it is REFUSED, the decision in force with the reason.
+        :param choice: the proposed value as a short text.
+        :param value: additional bytes, opaque to the swarm; a string is sent as UTF-8.
+        :param expected_revision: accept the proposal only if the subject has this revision; 0 means
+            not yet decided.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
+        :param request_id: a proposal is applied once per id, however often it is sent; empty
+            generates a new id. After UNKNOWN, retry with the same id.
+        :returns: the `Decision`; if REFUSED, the current decision with the reason.
         """
         return self._connection.ask(
             Propose,
@@ -89,7 +89,7 @@ class DecisionMethods(ClientMethods):
         Wait until the swarm has decided a subject.
 
         :param revision_min: lowest revision to wait for.
-        :param timeout: s; afterwards the status is UNDECIDED, NO_QUORUM or UNKNOWN.
+        :param timeout: seconds until the status becomes UNDECIDED, NO_QUORUM or UNKNOWN.
         :param on_progress: called when the evidence on the subject changes.
         :returns: the `Decision`; cancel the call to stop waiting.
         """
@@ -115,11 +115,11 @@ class DecisionMethods(ClientMethods):
         self, subject: str, *, linearizable: bool = True, timeout: float = 2.0
     ) -> PollingFuture[Reading]:
         """
-        Read the decision in force for a subject.
+        Read the current decision on a subject.
 
-        :param linearizable: True: the answer includes every decision that was acknowledged before;
-            False: what this robot knows, at once and even without a quorum.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
+        :param linearizable: True includes every decision acknowledged before the call; False
+            returns this robot's local state immediately, even without a quorum.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `Reading`.
         :raises ValueError: empty subject.
         """
@@ -138,7 +138,7 @@ class DecisionMethods(ClientMethods):
         """
         Read decisions in log order.
 
-        :param from_index: log index to begin with; for the next page, that of the last decision +
+        :param from_index: first log index to read; for the next page, the last decision's index +
             1.
         :returns: the `Reading`.
         """
@@ -162,7 +162,7 @@ class DecisionMethods(ClientMethods):
         """
         Read the status of the swarm, as the robot sees it.
 
-        :param timeout: s; afterwards `RobotNotFoundError` is raised.
+        :param timeout: seconds until `RobotNotFoundError` is raised.
         :returns: the `RobotStatus`.
         """
         return self._connection.newest(SwarmStatus, 'swarm_status', status_from_message, timeout)
@@ -178,14 +178,15 @@ class DecisionMethods(ClientMethods):
         answered_only: bool = True,
     ) -> Watch:
         """
-        Call a function with the decision in force for a subject, and with each new one.
+        Call a function with the current decision on a subject, and with each new one.
 
-        :param subject: includes its instances, such as 'sign/7' for 'sign'; empty: every subject.
+        :param subject: subject to watch, including instances such as 'sign/7' for 'sign'; empty for
+            all.
         :param callback: function or coroutine function; runs in the default callback group of the
             node.
-        :param past: True: begin with all decisions that the robot still publishes, the oldest
-            first; False: only new ones; None: begin with the decision in force.
-        :param answered_only: leave out decisions without an answer, such as NO_QUORUM.
+        :param past: True starts with all decisions that the robot still publishes, oldest first;
+            False delivers only new ones; None starts with the current decision.
+        :param answered_only: skip decisions without an answer, such as NO_QUORUM.
         :returns: the subscription; `close()` ends it.
         """
         group = self._connection.node.default_callback_group
@@ -195,9 +196,10 @@ class DecisionMethods(ClientMethods):
         self, subject: str = '', *, past: bool | None = None, answered_only: bool = True
     ) -> Stream[Decision]:
         """
-        Iterate over decisions as they come; the parameters are those of `on_decision`.
+        Iterate over decisions as they arrive; see `on_decision` for the parameters.
 
-        :raises OverrunError: while iterating, if the program is too slow; `read_log` has the rest.
+        :raises OverrunError: during iteration, if the program is too slow; use `read_log` to catch
+            up.
         """
         return self._connection.stream(
             lambda push, group: self._watch_decisions(push, group, subject, past, answered_only)
@@ -242,7 +244,7 @@ class DecisionMethods(ClientMethods):
 
     def statuses(self) -> Stream[RobotStatus]:
         """
-        Iterate over the status of the swarm as it changes; a slow program gets only the newest.
+        Iterate over changes of the swarm status; a slow reader gets only the latest.
         """
         return self._connection.stream(self._watch_status, newest_only=True)
 

@@ -1,4 +1,4 @@
-"""Which robots can be asked at all."""
+"""Discovery of the robots that are reachable."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from rclpy.node import Node, NodeNameNonExistentError
 from swarm_consensus.nodes.participant import destroy_last_node
 
 SERVICE_TYPE = 'swarm_consensus/srv/Propose'
-# Nobody new for so long: all are found.
+# Discovery is complete when no new robot has appeared for this long.
 SETTLED_S = 1.0
 
 
@@ -22,7 +22,7 @@ def robots_there(node: Node) -> list[str]:
         try:
             services = node.get_service_names_and_types_by_node(name, namespace)
         except NodeNameNonExistentError:
-            continue  # gone since
+            continue  # the node has exited
         found |= {
             service.rpartition('/')[0] or '/'
             for service, types in services
@@ -33,9 +33,9 @@ def robots_there(node: Node) -> list[str]:
 
 def find_robots(timeout_s: float) -> list[str]:
     """
-    Return the namespaces of all robots in the domain, as soon as no more are found.
+    Return the namespaces of all robots in the domain, once discovery has settled.
 
-    :param timeout_s: how long to look if there is none, s.
+    :param timeout_s: time to wait if no robot is found, s.
     """
     context = Context()
     rclpy.init(context=context)

@@ -1,4 +1,4 @@
-"""Errors of the client; each message says what to change."""
+"""Client errors; each message says how to fix the problem."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ if TYPE_CHECKING:
 
 
 class SwarmClientError(Exception):
-    """Base of the errors of the client."""
+    """Base class of all client errors."""
 
 
 class RobotNotFoundError(SwarmClientError):
-    """There is no consensus_node of that name, or it does not offer what was asked for."""
+    """The consensus_node was not found, or it does not offer the requested interface."""
 
 
 class ClientClosedError(SwarmClientError):
@@ -22,14 +22,14 @@ class ClientClosedError(SwarmClientError):
 
 
 class OverrunError(SwarmClientError):
-    """Values came faster than the program took them from the iterator, and some are lost."""
+    """Values were lost because they arrived faster than the program consumed them."""
 
 
 class LockLostError(SwarmClientError):
     """
     A lock was lost while it was held: another client may have it.
 
-    :param key: of the lock.
+    :param key: key of the lock.
     :param reason: how it was lost.
     """
 
@@ -43,7 +43,7 @@ class NoAnswerError(SwarmClientError):
     """
     The swarm gave no answer; raised only by `raise_for_status()`.
 
-    :param status: why.
+    :param status: status of the response.
     """
 
     def __init__(self, subject: str, status: Status, reason: str) -> None:
@@ -55,11 +55,11 @@ class NoAnswerError(SwarmClientError):
 
 class RecordsGoneError(SwarmClientError):
     """
-    Records of a stream are gone that would have come next; raised while iterating.
+    Raised during iteration when the next records of a stream no longer exist.
 
-    Iterating on gives the records behind them.
+    Continuing the iteration yields the records after the gap.
 
-    :param missing: which records, and why.
+    :param missing: the missing range and the reason.
     """
 
     def __init__(self, stream: str, missing: Missing) -> None:

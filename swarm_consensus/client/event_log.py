@@ -47,9 +47,9 @@ Data = bytes | str | Mapping[str, Any] | Any
 
 class EventLog(ClientMethods):
     """
-    What `SwarmClient` can do with the event log of a robot (docs/event-log.md).
+    `SwarmClient` methods for a robot's event log (docs/event-log.md).
 
-    Each robot has streams of its own, so a client of several robots cannot ask for them.
+    Each robot has its own streams, so a client of several robots cannot use these methods.
     """
 
     def __init__(self, connection: RobotConnection) -> None:
@@ -69,16 +69,15 @@ class EventLog(ClientMethods):
         """
         Iterate over the records of a stream, and then over each new one.
 
-        :param offset: begin with this record; None: with the oldest one.
-        :param since: begin with the first record that was written at this time or later, s since
-            1970.
-        :param new: begin with the next new record.
-        :param follow: False: end with the newest record that is there now.
+        :param offset: offset of the first record; None starts with the oldest.
+        :param since: start with the first record written at or after this time, s since 1970.
+        :param new: start with the next new record.
+        :param follow: False stops at the current end of the stream.
         :returns: an iterator of `LogRecord`.
-        :raises ValueError: more than one beginning is given.
-        :raises RecordsGoneError: while iterating, if records are gone that would have come next; go
-            on iterating for the rest. Records that newer ones of their key have replaced are left
-            out without it.
+        :raises ValueError: more than one start position is given.
+        :raises RecordsGoneError: during iteration, if the next records no longer exist; continue
+            iterating for the rest. Records replaced by a newer one with the same key are skipped
+            silently.
         """
         return LogReader(self, self._loop, stream, offset, since, new, follow)
 
@@ -92,19 +91,19 @@ class EventLog(ClientMethods):
         hang_timeout: float = HANG_TIMEOUT_S,
     ) -> Consumer:
         """
-        Return a consumer: `async with` it, and iterate over it for records and then new ones.
+        Return a consumer; enter it with `async with` and iterate over old and new records.
 
-        A consumer goes on where its name was, in whatever program and on whatever host. Programs
-        that consume under one name share the robots out among themselves; each robot is read by
-        one of them at a time. Call `done()` when the records so far are dealt with. What comes
-        after the last call is read again if the program ends. It takes a majority of the swarm.
+        A consumer resumes from the position stored under its name, in any program on any host.
+        Programs that use the same name divide the robots among themselves, so each robot has one
+        reader at a time. Call `done()` once the records so far are processed; later records are
+        read again if the program exits. Requires a majority of the swarm.
 
-        :param name: of the consumer.
-        :param robots: those whose stream is read; the same for all programs of one name.
-        :param ttl: s after which others read the robots of a program that has died or is cut off.
-        :param hang_timeout: s that an asyncio program may block its event loop and keep its robots;
-            at least `ttl` is used.
-        :raises LockLostError: during the block or by `done()`, if another program has taken over.
+        :param name: name of the consumer.
+        :param robots: robots whose stream is read; must match for all programs with this name.
+        :param ttl: seconds until others take over the robots of a dead or disconnected program.
+        :param hang_timeout: seconds that an asyncio program may block its event loop without losing
+            its robots; values below `ttl` are raised to it.
+        :raises LockLostError: inside the block or from `done()`, if another program has taken over.
         """
         return Consumer(
             self, self._keys, self._loop, carried(stream), carried(name), robots, ttl, hang_timeout
@@ -112,10 +111,10 @@ class EventLog(ClientMethods):
 
     def shared(self, robots: Sequence[str]) -> SharedLog:
         """
-        Return the streams that the swarm writes as one: one order, and a leader that is replaced.
+        Return the swarm's shared streams, which have a single order and leader failover.
 
-        :param robots: that may lead, the first one first; name all that may hold copies.
-        :returns: what has the methods `append`, `read` and `consume`, and is iterated, as here.
+        :param robots: candidate leaders, in order of preference; list all that may hold copies.
+        :returns: an object that supports `append`, `read`, `consume` and iteration like this one.
         """
         return SharedLog(self, self._keys, self._loop, robots)
 
@@ -123,8 +122,7 @@ class EventLog(ClientMethods):
         """
         Return the event log of another robot.
 
-        :param robot: its name; its namespace is taken to be that name. '': the robot that the
-            client asks now.
+        :param robot: robot name, also used as its namespace; '' selects the client's current robot.
         """
         if not robot:
             if not self._connection.robots.several:
@@ -158,18 +156,18 @@ class EventLog(ClientMethods):
         timeout: float = 5.0,
     ) -> PollingFuture[AppendedRecords]:
         """
-        Write a record, or several together; they are on the disk of the robot when it answers.
+        Append one record or a batch; the robot responds once they are on its disk.
 
         :param data: bytes, a text, a ROS message, or a dict, which is written as JSON; or a list of
             these, all of one kind. Data and keys have at most 64 MiB together.
-        :param key: what the record is about; for several records a list.
-        :param producer: name under which your program numbers its records, to write each once also
-            if it is started again. Wait for each answer before the next append.
-        :param number: of the first record. Numbers only grow; a record whose number is not above
-            the last one is there already.
-        :param timeout: s; afterwards the status is UNKNOWN.
+        :param key: key of the record, or a list of keys for several records.
+        :param producer: name under which your program numbers its records, so that each is written
+            once even across restarts. Wait for each response before the next append.
+        :param number: number of the first record. Numbers must increase; a record whose number is
+            not above the last one counts as a duplicate.
+        :param timeout: seconds until the status becomes UNKNOWN.
         :returns: the `AppendedRecords`.
-        :raises ValueError: the records are of several kinds, or have no key each.
+        :raises ValueError: the records are of mixed kinds, or the number of keys does not match.
         """
         many = isinstance(data, list | tuple)
         parts = [_encoded(each) for each in (data if many else [data])]
@@ -191,7 +189,7 @@ class EventLog(ClientMethods):
         self._require_one_robot()
         lane = None
         if not producer:
-            # So that it counts once, however often it is sent.
+            # Number the records, so that retries are deduplicated.
             lane = self._lanes.take()
             request.producer, request.number = lane.producer, lane.count(len(parts))
         answer = self._connection.ask(
@@ -218,10 +216,10 @@ class EventLog(ClientMethods):
         timeout: float = 5.0,
     ) -> PollingFuture[LogPage]:
         """
-        Read a page of a stream; see `swarm.log` for where it begins.
+        Read a page of a stream; see `swarm.log` for the start position.
 
-        :param count_max: most records in the page, up to 10000; a page also ends at 1 MB.
-        :param wait: if there is no record yet, wait so long for one, s.
+        :param count_max: maximum number of records, up to 10000; a page is also limited to 1 MB.
+        :param wait: time to wait for a record if none is available, s.
         :returns: the `LogPage`.
         """
         request = _read_request(stream, offset, since, new, count_max, wait)
@@ -233,7 +231,7 @@ class EventLog(ClientMethods):
         self, stream: str, *, offset: int | None = None, since: float | None = None
     ) -> PollingFuture[Page]:
         """
-        Read a page with all that MCAP files hold of its records.
+        Read a page with all the record data that an MCAP file stores.
 
         :raises NoAnswerError: the robot does not have the stream, or does not answer.
         """
@@ -304,13 +302,13 @@ class AsyncioEventLog(Twin):
 
 
 class _OtherEventLog(AsyncioEventLog):
-    """The log of another robot, whose service is not there just because one has answered."""
+    """Event log of another robot, whose service must be discovered separately."""
 
     append = awaited(EventLog.append)
 
 
 def _encoded(data: Data) -> tuple[bytes, str, str]:
-    """Return data with their encoding, and the type of a ROS message."""
+    """Return the serialized data, its encoding, and its ROS message type, if any."""
     if isinstance(data, bytes | bytearray | memoryview):
         return bytes(data), '', ''
     if isinstance(data, str):

@@ -1,4 +1,4 @@
-"""Streams of a robot to a file, and onto topics."""
+"""Export of a robot's streams to a file, and playback on topics."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from swarm_consensus.protocols.event_log.records import Reason, Record
 from swarm_consensus.protocols.json_text import valid_json
 from swarm_consensus.protocols.values import replace
 
-# How long to wait for somebody who listens.
+# Maximum time to wait for a subscriber.
 MATCH_S = 2.0
 LOOK_S = 0.05
 
@@ -39,9 +39,9 @@ async def export(
     warn: Callable[[str], object],
 ) -> int:
     """
-    Write the records of a stream that are there now into a new MCAP file; returns how many.
+    Write the current records of a stream to a new MCAP file; return their count.
 
-    :param warn: told which records are gone.
+    :param warn: called with a message for each range of missing records.
     :raises NoAnswerError: the robot does not have the stream, or does not answer.
     :raises OSError: the file cannot be written.
     """
@@ -66,11 +66,11 @@ def _exported(record: Record) -> Record:
 
 async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> int:
     """
-    Publish the ROS messages among records; returns how many.
+    Publish the records as ROS messages and return their count.
 
-    :param topic: '': the one from which each was captured.
-    :param speed: times the pace at which they were published; 0: one behind the other.
-    :raises ValueError: there is something else among them, or a type that is not installed here.
+    :param topic: topic to publish on; '' uses each record's original topic.
+    :param speed: playback speed relative to the original; 0 publishes without delay.
+    :raises ValueError: a record is not a ROS message, or its type is not installed.
     """
     if not speed >= 0:
         raise ValueError(f'speed is {speed}, give 0 or more')
@@ -93,7 +93,7 @@ async def play(records: AsyncIterator[LogRecord], topic: str, speed: float) -> i
                 await asyncio.sleep(max(0.0, due_s - time.monotonic()))
             retrying(publisher.publish)(record.data)
             count += 1
-        # What was sent last has its time to arrive.
+        # Wait until the last messages are acknowledged.
         for publisher in publishers.values():
             await asyncio.to_thread(publisher.wait_for_all_acked)
     finally:

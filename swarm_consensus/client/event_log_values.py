@@ -1,4 +1,4 @@
-"""What the event log answers."""
+"""Result types of the event log client."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ class LogRecord:
     """
     A record of a stream.
 
-    :param offset: its place in the stream.
+    :param offset: position in the stream.
     :param time_ns: when it was written, ns since 1970.
     :param published_ns: when it was published, ns since 1970.
-    :param data: as they were written.
-    :param key: what it is about; '': it has none.
-    :param topic: from which it was captured, or under which tools show it.
+    :param data: the payload as written.
+    :param key: record key; '' if there is none.
+    :param topic: topic from which it was captured, or under which tools display it.
     :param encoding: 'cdr' for ROS messages, 'json', or '' for plain bytes.
-    :param type: of ROS messages, as 'std_msgs/msg/String'.
-    :param qos: of the topic's publishers, as rosbag2's `offered_qos_profiles`; '': unknown.
+    :param type: ROS message type, such as 'std_msgs/msg/String'.
+    :param qos: publisher QoS, in the format of rosbag2's `offered_qos_profiles`; '' if unknown.
     """
 
     offset: int
@@ -45,9 +45,9 @@ class LogRecord:
     @property
     def value(self) -> Any:
         """
-        Return the ROS message or the JSON value that was written; else the bytes.
+        Return the decoded ROS message or JSON value, or else the raw bytes.
 
-        :raises ValueError: the type is not installed here, or the data are no JSON.
+        :raises ValueError: the type is not installed, or the data is not valid JSON.
         """
         if self.encoding == 'cdr':
             return deserialize_message(self.data, message_type(self.type))
@@ -59,9 +59,9 @@ class AppendedRecords(Outcome):
     """
     The result of an append.
 
-    :param status: DECIDED if all records are there, and on the disk.
-    :param offset: of the first record; -1: not known, as it was written long ago.
-    :param repeated: how many of them were there already.
+    :param status: DECIDED if all records are stored on disk.
+    :param offset: offset of the first record; -1 if it was written too long ago to be known.
+    :param repeated: number of duplicate records that were already stored.
     """
 
     _asked = 'an append'
@@ -75,12 +75,12 @@ class AppendedRecords(Outcome):
 @value
 class LogPage(Answer):
     """
-    A part of a stream.
+    One page of records from a stream.
 
     :param status: DECIDED if the stream was read.
-    :param next: offset from which to read on.
-    :param end: offset that the next new record gets.
-    :param missing: `Missing` records that would be on this page.
+    :param next: offset at which to continue reading.
+    :param end: offset of the next record to be written.
+    :param missing: `Missing` ranges of records within this page.
     """
 
     _asked = 'a stream'
@@ -99,9 +99,9 @@ class StreamInfo:
     A stream of a robot.
 
     :param start: offset of the oldest record.
-    :param end: offset that the next record gets.
-    :param size: on the disk, bytes.
-    :param topic: that is captured into it; '': none.
+    :param end: offset of the next record to be written.
+    :param size: size on disk, bytes.
+    :param topic: topic captured into the stream; '' if there is none.
     """
 
     name: str
@@ -116,7 +116,7 @@ class StreamList(Answer):
     """
     The streams of a robot.
 
-    :param streams: `StreamInfo` of each.
+    :param streams: one `StreamInfo` per stream.
     """
 
     _asked = 'the streams'
@@ -128,9 +128,9 @@ class StreamList(Answer):
 
 def keys_of(key: str | Sequence[str], count: int) -> list[str]:
     """
-    Return the keys of so many records; []: they have none.
+    Return one key for each of `count` records, or [] if they have no keys.
 
-    :raises ValueError: there are more or fewer.
+    :raises ValueError: the number of keys differs from `count`.
     """
     keys = [key] if isinstance(key, str) else list(key)
     if any(keys) and len(keys) != count:
@@ -139,7 +139,7 @@ def keys_of(key: str | Sequence[str], count: int) -> list[str]:
 
 
 def record_from(record: Record) -> LogRecord:
-    """Return a record as users get it."""
+    """Convert an internal record to a `LogRecord`."""
     channel = record.channel
     return LogRecord(
         *(record.offset, record.time_ns, record.published_ns, record.data, record.key),
@@ -148,7 +148,7 @@ def record_from(record: Record) -> LogRecord:
 
 
 def appended_from(response: AppendRecords.Response) -> AppendedRecords:
-    """Return what became of an append."""
+    """Convert an `AppendRecords` response to its result."""
     return AppendedRecords(
         Status(response.status), response.reason, response.offset, response.repeated
     )

@@ -1,8 +1,8 @@
 """
-Which of several robots a client asks: one that is heard, and that has a quorum if any has.
+Failover between robots: the client uses a live robot, preferably one with a quorum.
 
-A request that gets no answer is sent to the next robot, with the same id. Who watches something is
-moved when a robot has been silent for a while, or is cut off from the majority.
+An unanswered request is sent to the next robot with the same id. Watches move to another robot when
+the current one has been silent for a while or is cut off from the majority.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.subscription import Subscription
 
-# A robot says how the swarm stands about once a second.
+# A robot publishes the swarm status about once per second.
 SILENT_S = 3.0
 SILENT_PERIODS = 3
 LOOK_PERIOD_S = 0.25
@@ -27,10 +27,10 @@ EndpointT = TypeVar('EndpointT')
 
 class Robots:
     """
-    The robots that a client may ask.
+    The robots that a client can use.
 
-    :param namespaces: of the robots, the one to begin with first.
-    :ivar current: place of the one that is asked now.
+    :param namespaces: namespaces of the robots, starting with the initial one.
+    :ivar current: index of the robot in use.
     """
 
     def __init__(self, namespaces: Sequence[str]) -> None:
@@ -44,24 +44,24 @@ class Robots:
 
     @property
     def several(self) -> bool:
-        """Whether there is another one to ask."""
+        """Whether there is more than one robot."""
         return len(self.namespaces) > 1
 
     def choose(
         self, endpoints: Sequence[EndpointT], ready: Callable[[EndpointT], bool], sending: int
     ) -> EndpointT:
         """
-        Return where to send a request, in turn those that are ready, from the current robot on.
+        Pick a ready endpoint by round robin, starting at the current robot.
 
-        :param endpoints: one a robot.
-        :param sending: counts how often it was sent.
+        :param endpoints: one endpoint per robot.
+        :param sending: number of previous attempts.
         """
         order = (*endpoints[self.current :], *endpoints[: self.current])
         there = [each for each in order if ready(each)] or order
         return there[sending % len(there)]
 
     def on_move(self, mover: Callable[[], object]) -> Callable[[], None]:
-        """Have a function called when another robot is asked; returns what ends that."""
+        """Register a failover callback; return a function that unregisters it."""
         key = object()
         self._movers[key] = mover
 
@@ -71,15 +71,15 @@ class Robots:
         return forget
 
     def settle(self, ready: Callable[[int], bool]) -> None:
-        """Begin with the first robot that is there."""
+        """Switch to the first robot that is ready."""
         there = [place for place in range(len(self.namespaces)) if ready(place)]
         if there:
             self.move(there[0])
 
-    # -- how they are -----------------------------------------------------------------------------
+    # -- health tracking ---------------------------------------------------------------------------
 
     def heard(self, place: int, status: Any) -> None:
-        """Take in what a robot says of the swarm."""
+        """Record a status message from a robot."""
         now_s = time.monotonic()
         if math.isfinite(self._heard_s[place]):
             self._period_s[place] = now_s - self._heard_s[place]
@@ -87,7 +87,7 @@ class Robots:
         self._quorum[place] = status.has_quorum
 
     def look(self) -> None:
-        """Move on where another robot serves better."""
+        """Fail over if another robot is healthier than the current one."""
         now_s = time.monotonic()
         there = [
             place
@@ -100,7 +100,7 @@ class Robots:
         self.move(min(good, key=lambda place: (place - self.current) % len(self.namespaces)))
 
     def move(self, place: int) -> None:
-        """Ask another robot from now on."""
+        """Switch to the robot at the given index."""
         if place != self.current:
             self.current, self._since_s = place, time.monotonic()
             for mover in tuple(self._movers.values()):
@@ -111,9 +111,9 @@ def watch_robots(
     node: Node, group: CallbackGroup, robots: Robots, subscribe: Callable[[int], Subscription]
 ) -> Callable[[], None]:
     """
-    Move on whenever another robot serves better; returns what ends that.
+    Monitor the robots and fail over as needed; return a function that stops monitoring.
 
-    :param subscribe: has `heard` called with the status of the robot at a place.
+    :param subscribe: subscribes `heard` to the status of the robot at an index.
     """
     statuses = [subscribe(place) for place in range(len(robots.namespaces))]
     timer = node.create_timer(

@@ -1,7 +1,7 @@
 """
-The features that are an attribute of a client, such as `client.tasks`.
+Features that are exposed as client attributes, such as `client.tasks`.
 
-A feature is added here, by one line for `SwarmClient` and `AsyncioSwarmClient` together.
+One line here adds a feature to both `SwarmClient` and `AsyncioSwarmClient`.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ TwinT = TypeVar('TwinT')
 
 
 class Feature(Generic[MethodsT, TwinT]):
-    """An attribute that is made when it is first used: the methods, or their asyncio twins."""
+    """Descriptor that creates a feature's methods, or their asyncio twin, on first use."""
 
     def __init__(
         self,
@@ -51,21 +51,21 @@ class Feature(Generic[MethodsT, TwinT]):
         elif client is not None:
             made = self._methods(client._connection)
         if client is not None:
-            # Found there from now on, before this descriptor.
+            # Cache it in the instance, which takes precedence over this descriptor.
             vars(client)[self._name] = made
         return made
 
 
 class Features:
     """
-    What both clients have.
+    Feature attributes shared by both clients.
 
     :ivar fleet: stops all robots.
     :ivar shared: the shared state.
     :ivar tasks: the tasks of the swarm.
-    :ivar objects: the map of objects; called, it reads the map.
-    :ivar log: the event log; called, it reads a stream.
-    :ivar memory: what the robots remember.
+    :ivar objects: the object map; call it to read the map.
+    :ivar log: the event log; call it to read a stream.
+    :ivar memory: the robots' memories.
     """
 
     fleet = Feature(Fleet, AsyncioFleet)

@@ -1,4 +1,4 @@
-"""Stops of all robots, as `SwarmClient.fleet`."""
+"""Fleet-wide stop and release, as `SwarmClient.fleet`."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ from swarm_consensus.srv import ReleaseStop, Stop
 @value
 class FleetMotion:
     """
-    How all robots move, as they said within the last second.
+    Motion state of all robots, as reported within the last second.
 
-    :param at_rest: every robot has said that it is at rest.
-    :param reason: why no robot has answered; '' if one has.
-    :param stops: names of the stops that hold.
-    :param robots: `RobotMotion` of each robot. Its `motion` is None if the robot was not heard.
+    :param at_rest: whether every robot has reported that it is at rest.
+    :param reason: why no robot answered; '' if one did.
+    :param stops: names of the active stops.
+    :param robots: `RobotMotion` of each robot; its `motion` is None if the robot did not report.
     """
 
     at_rest: bool
@@ -38,8 +38,8 @@ class ReleasedStops(Outcome):
     """
     The result of a release.
 
-    :param status: DECIDED if the stops have ended.
-    :param stops: names of the stops that have ended; later ones still hold.
+    :param status: DECIDED if the stops were released.
+    :param stops: names of the released stops; later stops remain active.
     """
 
     _asked = 'the release of a stop'
@@ -50,13 +50,13 @@ class ReleasedStops(Outcome):
 
 
 class Fleet(ClientMethods):
-    """What `SwarmClient` can do with the motion of all robots (docs/stop.md)."""
+    """`SwarmClient` methods that stop and release all robots (docs/stop.md)."""
 
     def stop(self, *, timeout: float = 5.0) -> PollingFuture[FleetMotion]:
         """
-        Stop all robots, and wait until they are at rest. The stop holds until it is released.
+        Stop all robots and wait until they are at rest. The stop lasts until released.
 
-        :param timeout: s; afterwards the answer says who is not at rest.
+        :param timeout: seconds to wait; the result then lists the robots that are not at rest.
         :returns: the `FleetMotion`.
         """
         request = Stop.Request(stop=True, request_id=self._connection.request_id())
@@ -64,9 +64,9 @@ class Fleet(ClientMethods):
 
     def motion(self, *, timeout: float = 1.0) -> PollingFuture[FleetMotion]:
         """
-        Ask how all robots move, and which stops hold.
+        Query the motion of all robots and the active stops.
 
-        :param timeout: s; afterwards the answer says who was not heard.
+        :param timeout: seconds to wait; the result then lists the robots that did not report.
         :returns: the `FleetMotion`.
         """
         return self._move(Stop.Request(stop=False), timeout)
@@ -85,11 +85,12 @@ class Fleet(ClientMethods):
         self, stops: Sequence[str] = (), *, alone: bool = False, timeout: float = 2.0
     ) -> PollingFuture[ReleasedStops]:
         """
-        End stops, so that the robots may move.
+        Release stops, so that the robots may move.
 
-        :param stops: names of the stops; (): all that the robot knows. Later stops still hold.
-        :param alone: release only this robot, which hears no majority, until it hears one again.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
+        :param stops: names of the stops; () for all that the robot knows. Later stops remain
+            active.
+        :param alone: release only this robot while it is cut off from the majority.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `ReleasedStops`.
         """
         names = [carried(name) for name in stops]

@@ -1,9 +1,8 @@
 """
-Following tasks and missions: how each stands, and then each change, told once.
+Follows tasks and missions: delivers the current states, then each change once.
 
-Changes come by a topic, which a robot fills as it applies the log. What was told while nobody
-listened, as the robot was restarted or another one had to take its place, is found by reading how
-things stand.
+Changes arrive on a topic that the robot publishes as it applies the log. Changes missed during a
+restart or failover are recovered by rereading the current states.
 """
 
 from __future__ import annotations
@@ -23,27 +22,27 @@ from swarm_consensus.msg import SwarmStatus
 T = TypeVar('T')
 
 DEPTH = 1000
-# A robot that has just started may still have to catch up with the log: it is read once more.
+# Delay before a second read, since a newly started robot may still be catching up.
 SETTLE_S = 3.0
-# What DDS dropped for a slow subscriber is found by then.
+# Periodic rereading recovers messages that DDS dropped for a slow subscriber.
 READ_AGAIN_S = 60.0
 RETRY_S = 1.0
 LOOK_PERIOD_S = 0.5
 
 
-# Reads the states whose names are above one; returns them and whether there are more, or None.
+# Reads the states after a given name; returns them and whether more follow, or None.
 Read = Callable[[str], Awaitable[tuple[Sequence[T], bool] | None]]
 
 
 class Follower(Generic[T]):
     """
-    Passes on what is news.
+    Forwards new states and drops duplicate or stale ones.
 
-    :param push: takes it.
-    :param name: names what a state is of.
-    :param ended: whether nothing comes after a state.
-    :param follows: whether a state comes after another one of the same thing.
-    :param past: begin also with what had ended before.
+    :param push: callback for each new state.
+    :param name: returns the name of the task or mission that a state belongs to.
+    :param ended: returns whether a state is final.
+    :param follows: returns whether a state is newer than another with the same name.
+    :param past: also deliver states that were already final at the start.
     """
 
     def __init__(
@@ -61,28 +60,28 @@ class Follower(Generic[T]):
         self._follows = follows
         self._past = past
         self._known: dict[str, T] = {}
-        # Changes and what was read come in different threads of an executor that has several.
+        # With a multi-threaded executor, changes and read results arrive in different threads.
         self._lock = threading.Lock()
         self._reads_left = 0
         self._due = Deadline(0.0)
         self._incarnation = 0
 
     def read_again(self) -> None:
-        """Read how things stand, now and once more a little later."""
+        """Schedule a read of all states now, and another shortly afterwards."""
         self._reads_left = 2
         self._due.put_off(0.0)
 
     def see_status(self, status: Any) -> None:
-        """Notice that the robot was restarted."""
+        """Reread all states if the status shows that the robot has restarted."""
         before, self._incarnation = self._incarnation, status.incarnation
         if before not in (0, status.incarnation):
             self.read_again()
 
     def take(self, state: T, quiet: bool = False) -> None:
         """
-        Take in how something stands.
+        Process a state and forward it if it is new.
 
-        :param quiet: it is no news.
+        :param quiet: record the state without forwarding it.
         """
         name = self._name(state)
         with self._lock:
@@ -94,7 +93,7 @@ class Follower(Generic[T]):
                 self._push(state)
 
     async def run(self, loop: Loop, read: Read[T]) -> None:
-        """Read how things stand whenever something may have been missed."""
+        """Reread all states whenever a change may have been missed."""
         first = True
         self.read_again()
         while True:
@@ -130,7 +129,7 @@ class Follower(Generic[T]):
         return names
 
     def _forget(self, names: set[str]) -> None:
-        """Forget what the swarm has forgotten."""
+        """Drop final states that the swarm no longer lists."""
         with self._lock:
             for name in [n for n, state in self._known.items() if self._ended(state)]:
                 if name not in names:
@@ -147,13 +146,13 @@ def followed(
     **rules: Any,
 ) -> Stream[T]:
     """
-    Return an iterator over how things stand, and each change.
+    Return an iterator over the current states and each later change.
 
-    :param kind: type of the topic that tells the changes.
-    :param convert: makes a state of its message.
-    :param read: reads how things stand.
-    :param wanted: whether to pass a state on.
-    :param rules: of the `Follower`.
+    :param kind: message type of the topic that publishes the changes.
+    :param convert: converts a message to a state.
+    :param read: reads the current states.
+    :param wanted: returns whether to forward a state.
+    :param rules: keyword arguments for `Follower`.
     """
     reading: Job[None]
 

@@ -1,10 +1,10 @@
 """
-Watching only decisions that are made after the watch began.
+Filter that passes only decisions made after a watch started.
 
-A subscription that asks for no past messages may get past decisions all the same: from Cyclone DDS
-where another reader in the same program asked for them, and from any middleware when a robot
-publishes its log again after a reboot. So the client asks the robot how far its log had come when
-the watch began.
+A subscription that requests no past messages may still receive past decisions: from Cyclone DDS if
+another reader in the same program requested them, and from any middleware when a robot republishes
+its log after a reboot. The client therefore queries the robot's log index at the start of the
+watch.
 """
 
 from __future__ import annotations
@@ -21,36 +21,36 @@ from swarm_consensus.decision.types import Level, Status
 
 class FromNow:
     """
-    The decisions of one watch that were made after it began.
+    Selects the decisions that were made after the watch started.
 
-    All methods are called in one callback group. Where the robot does not answer, all decisions are
-    passed on.
+    All methods are called in one callback group. If the robot does not respond, all decisions are
+    forwarded.
     """
 
     def __init__(self, reader: Reader) -> None:
         self._log: Future[Reading] | None = reader.read_log(count_max=1, linearizable=False)
         self._past_index = 0
-        # By the robot's clock, which a simulation may turn back later.
+        # Start time on the robot's clock, which a simulation may later reset.
         self._begun_ns = 0
         self._timed_until = time.monotonic() + DISCOVERY_TIMEOUT_S
         self._held: list[Decision] = []
 
     @property
     def waiting(self) -> bool:
-        """Whether the robot has been asked, and `step` is to be called again."""
+        """Whether a request is pending, so `step` must be called again."""
         return self._log is not None
 
     def close(self) -> None:
-        """Give up what the robot was asked."""
+        """Cancel the pending request."""
         if self._log is not None:
             self._log.cancel()
 
     def take(self, decision: Decision) -> None:
-        """Take in a decision that the robot has published."""
+        """Queue a decision that the robot has published."""
         self._held.append(decision)
 
     def step(self) -> list[Decision]:
-        """Return what is to be passed on now, in order."""
+        """Return the decisions that are ready to forward, in order."""
         if self._log is not None:
             if not self._log.done():
                 return []
@@ -58,7 +58,7 @@ class FromNow:
             reading = request.result() if request.exception() is None else None
             if reading is not None and reading.status is Status.DECIDED:
                 self._past_index = reading.applied_index
-                # What is read carries the time at which it was.
+                # Decisions in a reading are stamped with the time of the read.
                 self._begun_ns = max((each.stamp_ns for each in reading.decisions), default=0)
         held, self._held = self._held, []
         return [decision for decision in held if self._is_new(decision)]

@@ -1,4 +1,4 @@
-"""Checks and converts what callers give, for the fields of messages."""
+"""Validation and conversion of caller arguments for message fields."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ def carried(text: str) -> str:
     """
     Return a text for a string field.
 
-    :raises ValueError: it would not arrive as it is: ROS cuts strings at NUL, and encodes to UTF-8.
+    :raises ValueError: the key would not arrive intact: ROS truncates strings at NUL and encodes
+        them as UTF-8.
     """
     check_text(text)
     return text
@@ -49,16 +50,16 @@ def json_of(value: object) -> str:
 
 
 def octets(value: bytes | str) -> array[int]:
-    """Return a value, which is opaque to the swarm; a text as UTF-8."""
+    """Convert an opaque value to a byte array; strings are encoded as UTF-8."""
     return array('B', utf8(value) if isinstance(value, str) else value)
 
 
 def maker(given: Any, timeout: float) -> Callable[[float], Any]:
     """
-    Return what makes a message that fits its type, given the s that are left for the answer.
+    Return a function that builds a valid message from the remaining time in seconds.
 
-    :param given: the message, or a function that makes it of these s.
-    :raises ValueError: a field does not take what was given.
+    :param given: the message, or a function that builds it from the remaining time.
+    :raises ValueError: a field has an invalid value.
     """
 
     def make(left: float) -> Any:
@@ -75,6 +76,6 @@ def maker(given: Any, timeout: float) -> Callable[[float], Any]:
     else:
         if hasattr(given, 'timeout'):
             given.timeout = timeout
-        # Here seconds may be whole numbers.
+        # `fit` also accepts an integer number of seconds.
         fit(given)
     return make

@@ -1,11 +1,10 @@
 """
-Watching decisions from now on, beginning with the one that is in force for each subject.
+Filter that starts a watch with the current decision on each subject, followed by new ones.
 
-A robot publishes past decisions too: those that its topic still holds, and after a reboot all that
-are in its log. The topic alone does not tell which of them are still in force. So the client asks
-the robot how far its log had come when the watch began, what its clock showed, and which past
-decision of a subject is in force. A robot that has just started does not know its log yet; there a
-linearizable read tells.
+A robot also publishes past decisions: those still held by its topic and, after a reboot, all in its
+log. The topic alone does not show which are still current. The client therefore queries the robot's
+log index and clock at the start of the watch, and the current decision on each subject. A newly
+started robot does not know its log yet, so a linearizable read is used there.
 """
 
 from __future__ import annotations
@@ -30,20 +29,20 @@ from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.runtime.events import RobotStatus
 
-# Without a quorum there is no linearizable read; then what the robot knows has to do, after this.
+# A linearizable read needs a quorum; after this timeout, the robot's local state is used.
 QUORUM_TIMEOUT_S = 1.0
-# After so long without an answer the client checks whether there can be one.
+# After this long without a response, the client checks whether the robot is reachable at all.
 PATIENCE_S = 3.0
 
 
 class Reader(Protocol):
-    """What a watch asks of a client."""
+    """The client methods that a watch needs."""
 
     def status(self) -> Future[RobotStatus]:
         """Read the status of the swarm, as the robot sees it."""
 
     def read(self, subject: str, *, linearizable: bool = True) -> Future[Reading]:
-        """Read the decision in force for a subject."""
+        """Read the current decision on a subject."""
 
     def read_log(
         self,
@@ -58,55 +57,55 @@ class Reader(Protocol):
 
 class InForce:
     """
-    The decisions of one watch, without the past ones that are no longer in force.
+    Selects the decisions for one watch, dropping past ones that have been superseded.
 
-    All methods are called in one callback group. `step` takes in what the robot has answered.
+    All methods are called in one callback group. `step` processes the robot's responses.
 
-    :param subject: that is watched; its decision is asked for also where the robot does not publish
-        it any more. Empty: every subject.
+    :param subject: subject to watch; its decision is read even if the robot no longer publishes it.
+        Empty watches all subjects.
     """
 
     def __init__(self, reader: Reader, subject: str) -> None:
         self._reader = reader
         self._subject = subject
-        # When the watch began, by the robot's clock; None: not known yet.
+        # Start time of the watch on the robot's clock; None until known.
         self._begun_ns: int | None = None
-        # Log index up to which decisions are past; None: not known yet.
+        # Decisions up to this log index count as past; None until known.
         self._past_index: int | None = None
         self._log: Future[Reading] | None = None
         self._linearizable = False
-        # Whether the robot knows the log; None: that is clear.
+        # Status request that shows whether the robot knows the log; None once handled.
         self._status: Future[RobotStatus] | None = reader.status()
         self._asked: dict[str, Future[Reading]] = {}
-        # Place (`_place`) of each subject up to which nothing is passed on any more.
+        # Per subject, the position (`_place`) up to which decisions are no longer forwarded.
         self._told: dict[str, int] = {}
         self._held: list[Decision] = []
         if subject:
-            # One answer for both, so that nothing can come between them.
+            # A single read returns both the log index and the decision atomically.
             self._log = reader.read(subject, linearizable=False)
         else:
             self._ask_log(linearizable=False)
 
     @property
     def waiting(self) -> bool:
-        """Whether the robot has been asked something, and `step` is to be called again."""
+        """Whether a request is pending, so `step` must be called again."""
         return self._log is not None or bool(self._asked)
 
     def close(self) -> None:
-        """Give up what the robot was asked."""
+        """Cancel the pending requests."""
         for request in (self._log, self._status, *self._asked.values()):
             if request is not None:
                 request.cancel()
 
     def take(self, decision: Decision) -> None:
-        """Take in a decision that the robot has published."""
+        """Queue a decision that the robot has published."""
         self._held.append(decision)
         if self._past_index is None and self._log is None:
-            # The robot was not there when it was asked, and now it is.
+            # The robot was unreachable at the last request but is back, so retry.
             self._ask_log()
 
     def step(self) -> list[Decision]:
-        """Return what is to be passed on now, in order."""
+        """Return the decisions that are ready to forward, in order."""
         passed: list[Decision] = []
         self._look_at_log(passed)
         for subject in [each for each, request in self._asked.items() if request.done()]:
@@ -123,14 +122,14 @@ class InForce:
         return passed
 
     def _passes(self, decision: Decision) -> bool | None:
-        """Return whether to pass on a decision; None: that is not known yet."""
+        """Return whether to forward a decision, or None if that is not known yet."""
         subject = decision.subject
         past = self._begun_ns is None or decision.stamp_ns <= self._begun_ns
         if not decision.answered:
-            # NO_QUORUM and the like are news, and in force never.
+            # Statuses such as NO_QUORUM are transient, so forward only new ones.
             if self._begun_ns is not None:
                 return not past
-            # What the log holds will show the time.
+            # The pending log read will provide the start time.
             return None if self._log and decision.level is Level.COMMITTED else True
         if decision.level is Level.COMMITTED:
             if self._past_index is None:
@@ -141,14 +140,14 @@ class InForce:
             self._ask(subject)
             return None
         if decision.level is Level.FUSED:
-            # Its revisions begin anew with each boot of the robot.
+            # Fused revisions restart with each boot of the robot.
             return not past or told is None or decision.revision > told
         if told is not None and _place(decision) <= told:
             return False
         self._told[subject] = _place(decision)
         return True
 
-    # -- what the robot has answered ------------------------------------------------------------
+    # -- responses from the robot ------------------------------------------------------------------
 
     def _ask_log(self, *, linearizable: bool = True) -> None:
         self._linearizable = linearizable
@@ -166,7 +165,7 @@ class InForce:
         behind = status is not None and not _knows_the_log(status)
         reading = self._read(request)
         if behind or isinstance(request.exception(), RobotNotFoundError):
-            # It may come yet, and has a log to catch up with then.
+            # The robot may still appear, and must then catch up with the log.
             self._ask_log()
         elif reading is None:
             return
@@ -177,7 +176,7 @@ class InForce:
             elif self._subject and self._subject not in self._told:
                 self._ask(self._subject)
         elif self._linearizable:
-            # A robot that has just started tells nothing from its log before there is a quorum. One
+            # A newly started robot publishes nothing from its log until there is a quorum. A robot
             # that was cut off later does.
             cut_off = any(each.level is Level.COMMITTED for each in self._held)
             self._ask_log(linearizable=not cut_off and reading.status is not Status.REFUSED)
@@ -187,28 +186,28 @@ class InForce:
             self._asked[subject] = self._reader.read(subject, linearizable=False)
 
     def _read(self, request: Future[Reading]) -> Reading | None:
-        """Return what was read; None: no robot answered."""
+        """Return the result of a read, or None if no robot responded."""
         if request.exception() is not None:
             return None
         reading: Reading = request.result()
         if self._begun_ns is None and reading.decisions:
-            # What is read carries the time at which it was.
+            # Decisions in a reading are stamped with the time of the read.
             self._begun_ns = reading.decisions[0].stamp_ns
         return reading
 
     def _look_at(self, subject: str, reading: Reading | None, passed: list[Decision]) -> None:
-        """Take note of the decision in force of a subject, and pass it on if it is past."""
+        """Record the current decision on a subject, and forward it if it predates the watch."""
         if reading is None or reading.status is not Status.DECIDED:
-            # It is asked for again while there is something of the subject.
+            # The read is retried as long as decisions on the subject are queued.
             return
         found = reading.decision
         if found is None:
             self._told.setdefault(subject, 0)
         elif found.level is Level.FUSED:
-            # It is on the topic, or a newer one.
+            # This decision or a newer one will arrive on the topic.
             self._told.setdefault(subject, found.revision - 1)
         elif found.level is Level.COMMITTED and found.index > (self._past_index or 0):
-            # All past ones have been replaced, and those that follow are on the topic.
+            # All past decisions are superseded, and the later ones arrive on the topic.
             self._told.setdefault(subject, self._past_index or 0)
         elif _place(found) > self._told.get(subject, 0):
             self._told[subject] = _place(found)
@@ -216,12 +215,14 @@ class InForce:
 
 
 def _place(decision: Decision) -> int:
-    """Return what grows from one decision on a subject to the next, whatever robots restart."""
+    """Return a number that increases with each decision on a subject, even across restarts."""
     return decision.index if decision.level is Level.COMMITTED else decision.revision
 
 
 def _knows_the_log(request: Future[RobotStatus]) -> bool:
-    """Return whether a robot is no longer behind, as it is after a start; a guest has no log."""
+    """
+    Return whether a robot has caught up with the log; always true for a guest, which has none.
+    """
     if request.exception() is not None:
         return False
     status = request.result()
@@ -229,20 +230,20 @@ def _knows_the_log(request: Future[RobotStatus]) -> bool:
 
 
 class Choice(Protocol):
-    """Chooses which published decisions a watch passes on; see `InForce`."""
+    """Selects the published decisions that a watch forwards; see `InForce`."""
 
     @property
     def waiting(self) -> bool:
-        """Whether `step` is to be called again."""
+        """Whether `step` must be called again."""
 
     def take(self, decision: Decision) -> None:
-        """Take in a decision."""
+        """Queue a decision."""
 
     def step(self) -> list[Decision]:
-        """Return what is to be passed on now."""
+        """Return the decisions that are ready to forward."""
 
     def close(self) -> None:
-        """Give up what was asked."""
+        """Cancel the pending requests."""
 
 
 def watch_chosen(
@@ -256,11 +257,11 @@ def watch_chosen(
     past: bool,
 ) -> Watch:
     """
-    Have a function called with the decisions that are chosen.
+    Call a function with each decision that `chosen` selects.
 
-    :param callback: plain or a coroutine function; called in `group`.
-    :param convert: the decision of a message, or None to pass over it.
-    :param depth: of the subscription; `past` likewise.
+    :param callback: function or coroutine function; called in `group`.
+    :param convert: converts a message to a decision, or returns None to skip it.
+    :param depth: queue depth of the subscription, which also gets `past`.
     """
     node = connection.node
 
@@ -287,13 +288,13 @@ def watch_chosen(
                     f'{connection.namespace} cannot be asked which decisions are in force: {why}'
                 )
         if not chosen.waiting:
-            # Only from here: see calls.py.
+            # Cancel the timer only from its own callback; see calls.py.
             timer.cancel()
         return passed
 
     receive: Callable[[DecisionMessage], object]
     look: Callable[[], object]
-    # Both kinds of executor tell them apart by the function.
+    # Both kinds of executor detect coroutines by inspecting the function.
     if inspect.iscoroutinefunction(callback):
 
         async def receive_async(message: DecisionMessage) -> None:
@@ -317,7 +318,7 @@ def watch_chosen(
 
         receive, look = receive_plain, guarded(look_plain)
 
-    # What the robot answers comes in the group of the client, and `callback` has one of its own.
+    # Poll with a timer: responses arrive in the client's group, but `callback` runs in its own.
     timer = node.create_timer(
         TICK_S, look, callback_group=group, clock=Clock(clock_type=ClockType.STEADY_TIME)
     )

@@ -1,4 +1,4 @@
-"""Reads a stream of a robot from where a Kafka topic has it, and hands it on."""
+"""Exports a robot's stream to a Kafka topic, resuming after the last exported record."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.event_log.records import Reason
 
-# More than a time since 1970 loses as a float.
+# Exceeds the rounding error of a Unix time stored as a float.
 _LATER_S = 1e-6
 
 
@@ -27,10 +27,10 @@ class KafkaExport:
     """
     The export of one stream.
 
-    :param follow: go on with new records for ever, and wait for a robot that is away.
-    :param timeout_s: for each answer of the robot.
-    :param warn: told what people should know.
-    :param skip_refused: warn of a record that Kafka refuses permanently, and go on without it.
+    :param follow: keep exporting new records indefinitely, and wait for an unreachable robot.
+    :param timeout_s: timeout for each response from the robot.
+    :param warn: called with warnings for the user.
+    :param skip_refused: warn about and skip records that Kafka rejects permanently.
     """
 
     def __init__(
@@ -56,11 +56,12 @@ class KafkaExport:
         self, offset: int | None, since: float | None, encode: Callable[[LogRecord], bytes] | None
     ) -> int:
         """
-        Export what the topic does not have yet; returns how many records.
+        Export the records that the topic does not have yet; return their count.
 
-        :param offset: where to begin if the topic has nothing of the stream, and `since` likewise.
+        :param offset: start position; like `since`, used only if the topic has no records of the
+            stream.
         :param encode: as in `KafkaTopic.write`.
-        :raises SwarmClientError: Kafka or the robot refuses, or does not answer.
+        :raises SwarmClientError: Kafka or the robot rejects a request or does not respond.
         """
         topic, count, end = self._topic, 0, None
         if topic.last is not None:
@@ -73,7 +74,7 @@ class KafkaExport:
         last = topic.last
         while True:
             page = await self._read(offset, since, wait=WAIT_S if self._follow else 0.0)
-            # Asked after the page, which may be of the new offsets.
+            # Check after reading the page, since it may already come from a replaced stream.
             if last is not None and await self._was_replaced(last):
                 self._warn(
                     f'stream {self._stream} no longer has the record {last.offset} that Kafka '
@@ -102,7 +103,7 @@ class KafkaExport:
         except RecordRefusedError as error:
             reason = str(error)
         if len(records) > 1:
-            # A broker refuses a whole batch, so bisect it to find the record.
+            # A broker rejects a whole batch, so bisect it to find the record.
             half = len(records) // 2
             written = await self._write(records[:half], encode)
             return written + await self._write(records[half:], encode)
@@ -117,12 +118,12 @@ class KafkaExport:
         return 0
 
     async def _was_replaced(self, last: Exported) -> bool:
-        """Return whether offsets have begun anew, which can happen between any two answers."""
+        """Return whether the offsets were reset, which can happen between any two responses."""
         page = await self._read(last.offset, count_max=1)
         if page.status is Status.REFUSED:
             if (await self._read(None, count_max=1)).raise_for_status().end <= last.offset:
                 return True
-            # The new stream has grown up to the offset meanwhile, or the cause is another one.
+            # Either the new stream has since reached the offset, or the refusal has another cause.
             page = await self._read(last.offset, count_max=1)
         return page.raise_for_status().end <= last.offset or any(
             x.offset == last.offset and x.time_ns != last.time_ns for x in page.records

@@ -1,9 +1,9 @@
 """
-A Kafka topic that gets each record of a stream once.
+Exactly-once writer of a stream's records to a Kafka topic.
 
-Each message names its stream and offset in headers, so the topic itself says how far the export has
-come, and no second place can disagree after a crash. Messages are written in transactions (KIP-98)
-under an id of the stream: a new exporter ends what the last one left open, and fences it.
+Each message has its stream and offset in headers, so the topic itself records the export's progress
+and no separate checkpoint can diverge after a crash. Messages are written in transactions (KIP-98)
+with one id per stream: a new exporter aborts the previous one's open transaction and fences it.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ from swarm_consensus.client.event_log_values import LogRecord
 from swarm_consensus.protocols.json_text import valid_json
 from swarm_consensus.protocols.values import value
 
-# Messages that are looked through at first; each further look takes twice as many.
+# Number of messages in the first scan; each further scan doubles it.
 WINDOW = 100
-# Transactions of others that have died hold readers up until Kafka ends them, after a minute.
+# Transactions of dead producers block readers until Kafka aborts them after a minute.
 OPEN_TRANSACTION_S = 90.0
 POLL_S = 0.2
-# The client's default of 1 MB would refuse messages that the broker accepts. This is just below
-# the size of a request at which a broker closes the connection.
+# The client's default of 1 MB would reject messages that the broker accepts. This is just below the
+# request size at which a broker closes the connection.
 MESSAGE_BYTES_MAX = 100_000_000
-# Errors that are caused by the messages, so that a retry fails again.
+# Errors caused by the message itself, so a retry would fail again.
 _PERMANENT = (
     KafkaError.MSG_SIZE_TOO_LARGE,
     KafkaError.RECORD_LIST_TOO_LARGE,
@@ -40,16 +40,16 @@ _PERMANENT = (
 
 
 class KafkaExportError(SwarmClientError):
-    """Kafka cannot be reached, or refuses. Starting the export again loses and doubles nothing."""
+    """Kafka is unreachable or rejects a request. A restart loses and duplicates nothing."""
 
 
 class RecordRefusedError(KafkaExportError):
-    """Kafka refuses a record permanently, or several records as one batch."""
+    """Kafka permanently rejects a record or a batch of records."""
 
 
 @value
 class Exported:
-    """The last record that Kafka has of a stream: its offset there, and when it was written."""
+    """Stream offset and write time of the last record exported to Kafka."""
 
     offset: int
     time_ns: int
@@ -57,13 +57,13 @@ class Exported:
 
 class KafkaTopic:
     """
-    One stream in one partition of a topic; each call blocks, and may raise KafkaExportError.
+    Writer of one stream to one partition; each call blocks and may raise KafkaExportError.
 
-    :param settings: of librdkafka, with `bootstrap.servers`.
-    :param source: robot and stream, as 'robot_1/orders'.
-    :param timeout_s: for each answer of Kafka.
-    :ivar last: None: the topic has nothing of the stream.
-    :ivar expired: Kafka has removed old messages, so it may have had something.
+    :param settings: librdkafka settings, including `bootstrap.servers`.
+    :param source: robot and stream, such as 'robot_1/orders'.
+    :param timeout_s: timeout for each response from Kafka.
+    :ivar last: last exported record; None if the topic has none from the stream.
+    :ivar expired: whether Kafka has deleted old messages, which may have included this stream's.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class KafkaTopic:
         self._id = f'swarm/{topic}/{source}'
         self.last: Exported | None = None
         self.expired = False
-        # After Ctrl-C a write may still be under way in its thread.
+        # After Ctrl-C, a write may still be running in its thread.
         self._in_use = threading.Lock()
         with self._doing('the export cannot begin'):
             self._producer = self._new_producer()
@@ -90,10 +90,10 @@ class KafkaTopic:
         self, records: Sequence[LogRecord], encode: Callable[[LogRecord], bytes] | None
     ) -> None:
         """
-        Write records, at least one, in a transaction.
+        Write one or more records in a transaction.
 
-        :param encode: makes JSON of a record; None: its data go as they are.
-        :raises RecordRefusedError: none was written, and the topic can be written again.
+        :param encode: converts a record to JSON; None sends the data unchanged.
+        :raises RecordRefusedError: no record was written; the topic remains usable.
         """
         first, last = records[0].offset, records[-1].offset
         with self._doing(f'records {first} to {last} are not confirmed'):
@@ -116,18 +116,18 @@ class KafkaTopic:
     def _commit(
         self, records: Sequence[LogRecord], encode: Callable[[LogRecord], bytes] | None
     ) -> KafkaError | None:
-        """Send records and commit them; returns the error if Kafka refuses one permanently."""
+        """Send and commit records; return the error if Kafka rejects one permanently."""
         errors: list[KafkaError | None] = []
         try:
             for record in records:
                 self._producer.produce(
                     self._topic,
                     _value(record, encode),
-                    # With the source, or compaction could take the last record of another robot.
+                    # Prefix the source, or compaction could remove another robot's last record.
                     f'{self._source}/{record.key}' if record.key else self._source,
                     partition=self._partition,
                     on_delivery=lambda error, _: errors.append(error),
-                    # In ms. The client replaces 0 with the current time.
+                    # The timestamp is in ms; the client would replace 0 with the current time.
                     timestamp=max(1, record.time_ns // 1_000_000),
                     headers={
                         'source': self._source,
@@ -149,7 +149,7 @@ class KafkaTopic:
         return None
 
     def close(self) -> None:
-        """Drop what has not left; Kafka, or the next export, aborts a transaction that is open."""
+        """Discard unsent messages; Kafka or the next export aborts any open transaction."""
         with self._in_use:
             self._producer.purge()
             self._producer.close()
@@ -166,10 +166,10 @@ class KafkaTopic:
             raise KafkaExportError(f'{where}: {what}: {reason}') from None
 
     def _resume(self, partitions: int) -> int:
-        """Find the last record of the stream, and return the partition to go on in."""
+        """Find the stream's last record, and return the partition to continue in."""
         usual = zlib.crc32(self._source.encode()) % partitions
         with self._reader('read_uncommitted') as ends, self._reader('read_committed') as reader:
-            # The stream stays where it began, also if the topic has got more partitions since.
+            # A stream stays in its original partition, even if partitions were added since.
             for partition in sorted(range(partitions), key=lambda each: each != usual):
                 place = TopicPartition(self._topic, partition)
                 start, end = ends.get_watermark_offsets(place, timeout=self._timeout_s)
@@ -199,7 +199,7 @@ class KafkaTopic:
     ) -> Exported | None:
         reader.assign([TopicPartition(self._topic, partition, begin)])
         last, heard_s = None, time.monotonic()
-        # An end that is reported earlier is that of an open transaction, with more behind it.
+        # An early EOF marks an open transaction, and more messages follow it.
         while begin < end:
             message: Any = reader.poll(POLL_S)
             if message is None:

@@ -28,19 +28,19 @@ from swarm_consensus.msg import KeyOperation
 from swarm_consensus.protocols.keyvalue import ANY
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
-# As many past changes as consensus_node keeps for late subscribers by default.
+# Matches the number of changes that consensus_node keeps for late subscribers by default.
 KEY_EVENTS_DEPTH = 1000
 
 
 class KeyValueMethods(ClientMethods):
     """
-    What `SwarmClient` can do with the key-value store.
+    `SwarmClient` methods for the key-value store.
 
-    Keys are ordered by their Unicode code points. Each change is made once, however often it is
-    sent; a change that ended UNKNOWN may be made sure of by repeating it with the same request id.
+    Keys are ordered by Unicode code point. Each change is applied once, however often it is sent;
+    after UNKNOWN, retry it with the same request id.
     """
 
-    # -- changing -----------------------------------------------------------------------------
+    # -- changes -----------------------------------------------------------------------------------
 
     def put(
         self,
@@ -57,14 +57,15 @@ class KeyValueMethods(ClientMethods):
         """
         Set a key, if its version, index and value are as expected.
 
-        :param value: bytes, or a text, which is stored as UTF-8.
-        :param lease: the key is deleted when this lease ends; 0: no lease.
-        :param expected_version: version that the key must have; 0: the key must not exist.
-        :param expected_index: log index that its last change must have; 0: the key must not exist.
-        :param expected_value: value that it must have; None: any.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
-        :param request_id: a change is made once for each id, however often it is sent; empty: a new
-            id.
+        :param value: bytes, or a string, which is stored as UTF-8.
+        :param lease: lease whose end deletes the key; 0 for no lease.
+        :param expected_version: required version of the key; 0 requires that it does not exist.
+        :param expected_index: required log index of the key's last change; 0 requires that it does
+            not exist.
+        :param expected_value: required value of the key; None accepts any.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
+        :param request_id: a change is applied once per id, however often it is sent; empty
+            generates a new id.
         :returns: the `KeyChange`.
         :raises ValueError: the key contains a NUL character.
         """
@@ -93,10 +94,10 @@ class KeyValueMethods(ClientMethods):
         self, ttl: float, *, lease: int = 0, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
         """
-        Create a lease; the answer has its id.
+        Create a lease; the result contains its id.
 
-        :param ttl: shortest time that the lease lasts without `keep_alive`, s.
-        :param lease: its id; 0: a new id.
+        :param ttl: minimum lifetime of the lease without `keep_alive`, s.
+        :param lease: lease id; 0 allocates a new one.
         :returns: the `KeyChange`.
         """
         request = KeyValue.Request(operation=KeyValue.Request.GRANT, ttl=ttl, lease=lease)
@@ -105,14 +106,14 @@ class KeyValueMethods(ClientMethods):
     def keep_alive(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
-        """Renew a lease for its whole `ttl`; see `grant`."""
+        """Renew a lease for its full `ttl`; see `grant`."""
         request = KeyValue.Request(operation=KeyValue.Request.KEEP_ALIVE, lease=lease)
         return self._change_keys(request, timeout, request_id)
 
     def revoke(
         self, lease: int, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[KeyChange]:
-        """End a lease and delete its keys; see `grant`."""
+        """Revoke a lease and delete its keys; see `grant`."""
         request = KeyValue.Request(operation=KeyValue.Request.REVOKE, lease=lease)
         return self._change_keys(request, timeout, request_id)
 
@@ -127,14 +128,14 @@ class KeyValueMethods(ClientMethods):
         request_id: str = '',
     ) -> PollingFuture[KeyChange]:
         """
-        Change several keys at once, or none of them.
+        Change several keys atomically.
 
-        :param put: new values by their keys.
+        :param put: new values by key.
         :param delete: keys to delete, if they exist.
-        :param expected_versions: versions that keys must have, also keys that are not changed; 0:
-            the key must not exist.
+        :param expected_versions: required versions by key, including keys that are not changed; 0
+            requires that the key does not exist.
         :param lease: lease of the keys in `put`.
-        :returns: the `KeyChange`; its `result` is CONFLICT if a key has another version.
+        :returns: the `KeyChange`; its `result` is CONFLICT if a version does not match.
         :raises ValueError: a key contains a NUL character, or is both put and deleted.
         """
         changes = {key: KeyOperation(operation=KeyOperation.DELETE) for key in delete}
@@ -182,9 +183,9 @@ class KeyValueMethods(ClientMethods):
         """
         Read a key.
 
-        :param linearizable: True: the answer includes every change that was acknowledged before;
-            False: what this robot knows, at once and even without a quorum.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
+        :param linearizable: True includes every change acknowledged before the call; False returns
+            this robot's local state immediately, even without a quorum.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
         :returns: the `KeyRange`; its `item` is None if there is no such key.
         :raises ValueError: the key is empty or contains a NUL character.
         """
@@ -206,13 +207,13 @@ class KeyValueMethods(ClientMethods):
         timeout: float = 2.0,
     ) -> PollingFuture[KeyRange]:
         """
-        Read keys in their order, those that meet all conditions given.
+        Read the keys that meet all given conditions, in order.
 
-        :param prefix: how the keys begin.
-        :param first: no key below this one.
-        :param last: only keys below this one; empty: no end.
-        :param after: only keys above this one: the last of the page before.
-        :param count_max: most keys in a page; a page also ends at 1 MB of values.
+        :param prefix: prefix of the keys.
+        :param first: inclusive lower bound.
+        :param last: exclusive upper bound; empty for no bound.
+        :param after: exclusive lower bound, normally the last key of the previous page.
+        :param count_max: maximum number of keys per page; a page is also limited to 1 MB of values.
         :returns: the `KeyRange`; `more` says whether there is another page.
         :raises ValueError: the key contains a NUL character.
         """
@@ -247,11 +248,11 @@ class KeyValueMethods(ClientMethods):
 
         :param key: key that exists in the store while the lock is held, with the owner as its
             value.
-        :param owner: name that people see; '': host and process of this program.
-        :param ttl: s after which the lock is free if its holder has died or is cut off.
-        :param hang_timeout: s that an asyncio program may block its event loop and keep the lock;
-            at least `ttl` is used.
-        :raises LockLostError: the lock was lost during the block, and another client may have it.
+        :param owner: display name of the holder; '' uses this program's host and process ID.
+        :param ttl: seconds until the lock is freed if its holder dies or is cut off.
+        :param hang_timeout: seconds that an asyncio program may block its event loop without losing
+            the lock; values below `ttl` are raised to it.
+        :raises LockLostError: the lock was lost inside the block, and another client may hold it.
         """
         return Lock(self, self._loop, carried(key), owner, ttl, hang_timeout)
 
@@ -267,13 +268,13 @@ class KeyValueMethods(ClientMethods):
         Return an election: `async with swarm.election('supervisor'):` waits until this candidate
         leads.
 
-        :param key: key that exists in the store while somebody leads, with the leader as its value.
-        :param candidate: name of this candidate; '': host and process of this program.
-        :param ttl: s after which another candidate can lead if the leader has died or is cut off.
-        :param hang_timeout: s that an asyncio program may block its event loop and keep the lead;
-            at least `ttl` is used.
-        :raises LockLostError: the lead was lost during the block, and another candidate may have
-            it.
+        :param key: key that exists in the store while there is a leader, with the leader as its
+            value.
+        :param candidate: name of this candidate; '' uses this program's host and process ID.
+        :param ttl: seconds until another candidate can lead if the leader dies or is cut off.
+        :param hang_timeout: seconds that an asyncio program may block its event loop without losing
+            leadership; values below `ttl` are raised to it.
+        :raises LockLostError: leadership was lost inside the block, and another candidate may lead.
         """
         return Election(self, self._loop, carried(key), candidate, ttl, hang_timeout)
 
@@ -291,11 +292,11 @@ class KeyValueMethods(ClientMethods):
         If changes are missing, because of a snapshot or a slow program, the event is COMPACTED:
         read the range again.
 
-        :param prefix: of the keys; empty: every key.
+        :param prefix: prefix of the keys; empty for all keys.
         :param callback: function or coroutine function; runs in the default callback group of the
             node.
-        :param from_index: log index to begin with; to continue after a `range`, its `applied_index`
-            + 1.
+        :param from_index: first log index to deliver; to continue after a `range`, use its
+            `applied_index` + 1.
         :returns: the subscription; `close()` ends it.
         """
         group = self._connection.node.default_callback_group
@@ -303,9 +304,9 @@ class KeyValueMethods(ClientMethods):
 
     def key_events(self, prefix: str = '', *, from_index: int = 1) -> Stream[KeyEvent]:
         """
-        Iterate over changes of keys as they come; the parameters are those of `on_key_event`.
+        Iterate over key changes as they arrive; see `on_key_event` for the parameters.
 
-        :raises OverrunError: while iterating, if the program is too slow; read the range again.
+        :raises OverrunError: during iteration, if the program is too slow; read the range again.
         """
         return self._connection.stream(
             lambda push, group: self._watch_keys(push, group, prefix, from_index)
@@ -347,7 +348,7 @@ class AsyncioKeyValueMethods(Twin):
     key_events = iterated(KeyValueMethods.key_events)
 
     def _spawn_on_node(self, renewal: Renewal) -> Job[None]:
-        """Run a coroutine in the thread of the client, where user code cannot block it."""
+        """Run a coroutine in the client's thread, where user code cannot block it."""
         return self._bridge.spawn(lambda client: self._origin(client)._spawn_on_node(renewal))
 
 

@@ -1,4 +1,4 @@
-"""What the client hands out of the key-value store: frozen values, and what a watch passes on."""
+"""Result types of the key-value client, and the event filter for watches."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from swarm_consensus.srv import KeyValue, Range, Transaction
 @value
 class KeyChange(Outcome):
     """
-    The result of a change of the key-value store.
+    The result of a change to the key-value store.
 
-    :param status: DECIDED if it was done; otherwise REFUSED, NO_QUORUM or UNKNOWN.
-    :param result: what the store answered; None: it was not asked, or no answer came.
+    :param status: DECIDED if the change was applied; otherwise REFUSED, NO_QUORUM or UNKNOWN.
+    :param result: the store's result; None if the store was not reached or did not respond.
     :param index: log index of the entry that holds the change.
-    :param version: version of the key afterwards; 0: there is no such key.
-    :param modified_index: log index of the last change of the key; 0: there is no such key.
+    :param version: version of the key after the change; 0 if the key does not exist.
+    :param modified_index: log index of the key's last change; 0 if the key does not exist.
     :param lease: the lease that was granted, kept alive or revoked.
-    :param ttl: its ttl, s.
+    :param ttl: time to live of the lease, s.
     """
 
     _asked = 'the key-value store'
@@ -41,7 +41,7 @@ class KeyChange(Outcome):
 
 def key_change_from(response: KeyValue.Response | Transaction.Response) -> KeyChange:
     """
-    Return what the `KeyValue` or `Transaction` service answered.
+    Convert a `KeyValue` or `Transaction` response to a `KeyChange`.
 
     :raises ValueError: a status or result that this version does not know.
     """
@@ -56,8 +56,8 @@ class KeyRange(Answer):
     The result of a read of the key-value store.
 
     :param status: DECIDED if the read was served; otherwise NO_QUORUM, REFUSED or UNKNOWN.
-    :param items: in the order of their keys.
-    :param more: there are more keys, after the last of these.
+    :param items: the items, in key order.
+    :param more: whether more keys follow the last item.
     :param applied_index: log index of this state; `key_events` can continue from the next one.
     """
 
@@ -71,18 +71,18 @@ class KeyRange(Answer):
 
     @property
     def item(self) -> Item | None:
-        """Return the first item; None where there is none."""
+        """Return the first item, or None if there are no items."""
         return self.items[0] if self.items else None
 
     @property
     def value(self) -> bytes | None:
-        """Return the value of the first item; None where there is none."""
+        """Return the value of the first item, or None if there are no items."""
         return self.items[0].value if self.items else None
 
 
 def key_range_from(response: Range.Response) -> KeyRange:
     """
-    Return what the `Range` service answered.
+    Convert a `Range` response to a `KeyRange`.
 
     :raises ValueError: a status that this version does not know.
     """
@@ -90,22 +90,23 @@ def key_range_from(response: Range.Response) -> KeyRange:
 
 
 class KeyEventKind(IntEnum):
-    """What happened to a key."""
+    """Type of a key event."""
 
     PUT = KeyEventMessage.PUT
     DELETED = KeyEventMessage.DELETED
-    EXPIRED = KeyEventMessage.EXPIRED  # its lease came to its end
+    EXPIRED = KeyEventMessage.EXPIRED  # its lease expired
     COMPACTED = KeyEventMessage.COMPACTED  # changes before `index` are missing: read the range
 
 
 @value
 class KeyEvent:
     """
-    A change of a key, or the notice that changes are missing.
+    A change to a key, or a notification that changes were missed.
 
     :param value: value after a PUT; otherwise empty.
-    :param version: version of the key afterwards; 0: the key is gone.
-    :param index: log index of the change; for COMPACTED, from this index on no change is missing.
+    :param version: version of the key after the change; 0 if it was deleted.
+    :param index: log index of the change; for COMPACTED, the index from which no changes are
+        missing.
     """
 
     kind: KeyEventKind
@@ -119,38 +120,39 @@ def key_event_from(message: KeyEventMessage) -> KeyEvent:
     """
     Return the event in a message.
 
-    :raises ValueError: a kind that this version does not know.
+    :raises ValueError: the kind is unknown to this version.
     """
     return from_message(KeyEvent, message)
 
 
 class KeyEventFilter:
     """
-    Passes on the changes that a watch wants, in log order and each once.
+    Forwards the changes that match a watch, once each and in log order.
 
-    A robot that was restarted tells again what its log holds; that is known by its log index. What
-    DDS dropped for a slow subscriber is known by the sequence, and told as COMPACTED.
+    A restarted robot republishes its log; these duplicates are detected by log index. Messages that
+    DDS dropped for a slow subscriber are detected by sequence number and reported as COMPACTED.
 
-    :param prefix: of the keys; empty: every key.
-    :param from_index: log index of the first change wanted.
+    :param prefix: prefix of the keys; empty for all keys.
+    :param from_index: log index of the first change to forward.
     """
 
     def __init__(self, prefix: str, from_index: int = 1) -> None:
         self._prefix = prefix
         self._sequence = 0
         self._index = from_index - 1
-        # Those passed at this index: a lease that ends takes all its keys at one. None: all of it.
+        # Keys already forwarded at this index; an ending lease deletes all its keys at one index.
+        # None means all.
         self._keys: set[str] | None = None
 
     def moved(self) -> None:
-        """Note that another robot tells the changes from now on, and counts them for itself."""
+        """Reset the sequence number after a failover, since each robot has its own."""
         self._sequence = -1
 
     def take(self, message: KeyEventMessage) -> KeyEvent | None:
         """
-        Return what to pass on of the next message, if anything.
+        Return the event to forward for the next message, or None.
 
-        :raises ValueError: a kind that this version does not know.
+        :raises ValueError: the kind is unknown to this version.
         """
         gap = message.sequence not in (1, self._sequence + 1)
         self._sequence = message.sequence

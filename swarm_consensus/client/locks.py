@@ -1,11 +1,11 @@
 """
-Locks and elections: a key that only one client has, under a lease that it keeps alive.
+Locks and elections, implemented as a key that one client holds under a lease.
 
-Whoever holds one knows in time when it is lost: the lease ends by committed time, never before its
-ttl has passed, and the holder counts from when it asked for it. Its `index` grows from one holder
-to the next, so that what the lock protects can refuse a holder that is late.
+The holder detects a lost lock in time: the lease expires by committed time, never before its ttl
+has passed, and the holder measures from when it sent the request. `index` increases with each
+holder, so the protected resource can reject a stale holder.
 
-The lease is renewed in the executor of the client's node. In an asyncio program that is another
+The lease is renewed in the executor of the client's node. In an asyncio program that is a separate
 thread, so blocking code keeps the lock. A heartbeat in the user's loop detects code that hangs.
 """
 
@@ -28,11 +28,11 @@ from swarm_consensus.client.loops import Deadline, Interruption, Job, Loop, ende
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.keyvalue import ResultStatus
 
-# Renewed so often in each ttl.
+# Number of renewals per ttl.
 RENEWALS = 3
-# Of the ttl: clocks run at different speeds.
+# Fraction of the ttl that the holder relies on, to allow for clock drift.
 SURE_SHARE = 0.9
-# A lock is tried again after so long even if nothing was heard of its end.
+# Retry a lock after this long, even if no release event has arrived.
 RETRY_S = 10.0
 PAUSE_S = 0.2
 # The default of Kafka's max.poll.interval.ms, which has the same purpose.
@@ -43,7 +43,7 @@ Renewal = Callable[['KeyCalls', Loop], Coroutine[Any, Any, None]]
 
 
 class KeyCalls(Protocol):
-    """What a lock needs of a client."""
+    """The client methods that a lock needs."""
 
     def grant(self, ttl: float, *, request_id: str = '') -> Awaitable[KeyChange]: ...
     def keep_alive(self, lease: int, *, timeout: float = 2.0) -> Awaitable[KeyChange]: ...
@@ -58,13 +58,13 @@ class KeyCalls(Protocol):
 
 class Lock:
     """
-    A lock on a key, for one use: `async with swarm.lock('shelf/A'):`.
+    A single-use lock on a key: `async with swarm.lock('shelf/A'):`.
 
-    If the lock is lost while the block runs, the block is cancelled where it waits, and
-    `LockLostError` is raised. In an rclpy node that works only in coroutines that the client runs,
-    such as a handler of tasks; other code checks `held`.
+    If the lock is lost while the block runs, the block is cancelled at its current await and
+    `LockLostError` is raised. In an rclpy node, this works only in coroutines that the client runs,
+    such as task handlers; other code must check `held`.
 
-    :ivar index: log index at which the lock was taken; 0: it was not.
+    :ivar index: log index at which the lock was acquired; 0 if it was not.
     """
 
     def __init__(
@@ -91,14 +91,14 @@ class Lock:
         self._hang_timeout = max(hang_timeout, ttl)
         self._responsive = Deadline(0.0)
         self._expiry_reason = _NOT_RENEWED
-        # Not empty while the block runs.
+        # Non-empty while the block runs.
         self._jobs: list[Job[None]] = []
         self._interruption: Interruption | None = None
         self._lost = ''
 
     @property
     def held(self) -> bool:
-        """Whether it is held for sure."""
+        """Whether the lock is guaranteed to be held."""
         return bool(self._jobs) and not self._lost and self._sure.left > 0
 
     async def __aenter__(self) -> Self:
@@ -108,7 +108,7 @@ class Lock:
             while not await self._try():
                 pass
         except GeneratorExit:
-            # Nothing can be awaited any more: it is free when its lease has ended.
+            # Awaiting is no longer possible; the lock is freed when its lease expires.
             raise
         except BaseException:
             await self._give_back()
@@ -145,10 +145,10 @@ class Lock:
             await ended(self._loop, *jobs)
             await self._give_back()
 
-    # -- taking it --------------------------------------------------------------------------------
+    # -- acquiring ---------------------------------------------------------------------------------
 
     async def _try(self) -> bool:
-        """Take it if it is free, else wait until it may be."""
+        """Acquire the lock if it is free; otherwise wait until it may be."""
         if not self._sure.left and not await self._renew_lease():
             return False
         if self.index:
@@ -160,11 +160,11 @@ class Lock:
             )
             if claim.status in (Status.DECIDED, Status.REFUSED):
                 break
-            # It may have been done: only the same request tells.
+            # The put may have succeeded; only a retry with the same id can tell.
             await self._loop.sleep(PAUSE_S)
         if claim.done:
             self.index = claim.index
-            # It may have taken long.
+            # Renew the lease if the put took too long.
             return bool(self._sure.left) or await self._renew_lease()
         if claim.result is ResultStatus.LEASE_NOT_FOUND:
             self._lease_ended()
@@ -175,7 +175,7 @@ class Lock:
         return False
 
     async def _renew_lease(self) -> bool:
-        """Keep the lease alive, or have a new one; returns whether what it holds is still held."""
+        """Renew the lease or obtain a new one; return whether that succeeded."""
         asked_s = time.monotonic()
         if self._lease:
             answer = await self._calls.keep_alive(self._lease)
@@ -194,12 +194,12 @@ class Lock:
         return False
 
     def _lease_ended(self) -> None:
-        """Have a new lease before anything else: without one the lock would never end."""
+        """Force a new lease before the next attempt; without one the lock would never expire."""
         self._lease = self.index = 0
         self._sure.put_off(0.0)
 
     async def _freed(self, index: int) -> None:
-        """Wait until the key was taken away after a log index, or for a while."""
+        """Wait until the key is deleted after a log index, or until the retry timeout."""
 
         async def taken_away() -> None:
             async with aclosing(self._calls.key_events(self.key, from_index=index + 1)) as events:
@@ -211,7 +211,7 @@ class Lock:
                             return
 
         async def keep_lease() -> None:
-            # So that the lock can be taken at once.
+            # Keep the lease alive, so that the lock can be acquired immediately.
             until = Deadline(RETRY_S)
             while until.left:
                 await self._loop.sleep(min(until.left, self._ttl / RENEWALS))
@@ -219,10 +219,10 @@ class Lock:
 
         await race(self._loop, taken_away(), keep_lease())
 
-    # -- keeping it -------------------------------------------------------------------------------
+    # -- holding -----------------------------------------------------------------------------------
 
     async def _interrupt_on_loss(self, parts: list[Job[None]]) -> None:
-        """Cancel the block as soon as one of the jobs that keep the lock has ended."""
+        """Cancel the block as soon as any job that maintains the lock ends."""
         try:
             await first_ended(self._loop, parts)
             self._lost = self._lost or self._expiry_reason
@@ -235,13 +235,13 @@ class Lock:
             self._interruption.interrupt()
 
     async def _heartbeat(self) -> None:
-        """Show the renewal that the user's loop is running."""
+        """Signal to the renewal job that the user's loop is still running."""
         while True:
             self._responsive.put_off(self._hang_timeout)
             await self._loop.sleep(self._ttl / RENEWALS)
 
     async def _renew(self, calls: KeyCalls, loop: Loop) -> None:
-        """Renew until the lock is lost. This may run in another thread than the block."""
+        """Renew the lease until the lock is lost; may run in a different thread than the block."""
         lease = self._lease
         while True:
             await loop.sleep(self._ttl / RENEWALS)
@@ -284,14 +284,14 @@ class Lock:
 
 class Election(Lock):
     """
-    An election: `async with` waits until this candidate leads, and leads while the block runs.
+    Leader election: `async with` waits for leadership and holds it during the block.
 
     An election is a `Lock` whose owner is the candidate.
     """
 
     async def leader(self) -> str:
         """
-        Return who leads; '': nobody.
+        Return the name of the leader, or '' if there is none.
 
         :raises NoAnswerError: there is no quorum.
         """
@@ -299,7 +299,7 @@ class Election(Lock):
         return '' if found.value is None else found.value.decode(errors='replace')
 
     async def leaders(self) -> AsyncIterator[str]:
-        """Iterate over the names of the leaders, from the present one on; '': nobody."""
+        """Yield the current leader's name and each later one; '' means no leader."""
         leader: str | None = None
         while True:
             found = (await self._calls.get(self.key)).raise_for_status()

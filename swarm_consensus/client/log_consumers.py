@@ -1,10 +1,10 @@
 """
-Consumers that have a name, and go on where that name was, in whatever program and on any host.
+Named consumers that resume from their stored position, in any program on any host.
 
-How far a consumer has come is a key of the committed key-value store. Each write of it names the
-version of the write before, so one whose place another has taken can write no more. Programs that
-consume under one name share the robots out among themselves: each says that it is there by a key
-that goes with it, and all derive from these keys who reads which robot.
+A consumer's position is a key in the committed key-value store. Each write requires the version of
+the previous one, which fences a consumer that has been replaced. Programs that use the same name
+divide the robots among themselves: each registers with an ephemeral key, and all derive the
+assignment from these keys.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ from swarm_consensus.nodes.runtime_requests import INACTIVE
 from swarm_consensus.protocols.event_log.records import Reason
 from swarm_consensus.protocols.keyvalue import ResultStatus
 
-# Shorter than the time after which a client asks again.
+# Must be shorter than the client's resend interval.
 WAIT_S = 0.8
 PAUSE_S = 0.5
-# So often a program looks who else is there.
+# Interval for polling the consumer's membership.
 LOOK_S = 0.5
 
 
 def is_away(page: LogPage) -> bool:
-    """Return whether the robot may answer later: it is silent, or starts or ends just now."""
+    """Return whether the robot is temporarily unavailable: silent, starting or stopping."""
     return page.status is Status.UNKNOWN or page.reason == INACTIVE
 
 
 class Keys(Protocol):
-    """What a consumer needs of the key-value store."""
+    """The key-value store methods that a consumer needs."""
 
     def get(self, key: str) -> Awaitable[KeyRange]: ...
     def range(self, prefix: str = '', *, linearizable: bool = True) -> Awaitable[KeyRange]: ...
@@ -50,7 +50,7 @@ class Keys(Protocol):
 
 
 class Log(Protocol):
-    """What a consumer needs of the event log of a robot."""
+    """The event log methods that a consumer needs."""
 
     def of(self, robot: str) -> Log: ...
     def read(
@@ -66,10 +66,10 @@ class Log(Protocol):
 
 class Sources:
     """
-    Where the records of a robot can be read: from itself, or from one that has a copy.
+    Reads a robot's records from that robot, or from another that has a copy.
 
-    :param log: of the robot that the client asks.
-    :param others: robots that may have one; '' is the robot that the client asks.
+    :param log: event log of the client's robot.
+    :param others: robots that may have a copy; '' is the client's robot.
     """
 
     def __init__(self, log: Log, stream: str, robot: str, others: Sequence[str]) -> None:
@@ -79,7 +79,7 @@ class Sources:
         self._robots = deque(dict.fromkeys([robot, *others]))
 
     async def read(self, offset: int | None, **options: Any) -> LogPage:
-        """Return a page from whoever has it; its status is UNKNOWN where nobody answers."""
+        """Return a page from any robot that has it; the status is UNKNOWN if none responds."""
         for _ in range(len(self._robots)):
             robot = self._robots[0]
             own = robot == self._robot
@@ -91,7 +91,7 @@ class Sources:
             if page is not None and not is_away(page):
                 if own or page.status is not Status.REFUSED:
                     if not own and not page.records:
-                        # This copy may be cut off, while others have more.
+                        # This copy may be stale, so try another one next time.
                         self._robots.rotate(-1)
                     return page
             self._robots.rotate(-1)
@@ -100,9 +100,9 @@ class Sources:
 
 class Place:
     """
-    How far a consumer has come in the stream of one robot.
+    A consumer's position in the stream of one robot.
 
-    :ivar next: offset behind the last record that was handed out; None: there was none yet.
+    :ivar next: offset after the last delivered record; None if there was none yet.
     """
 
     def __init__(self, keys: Keys, loop: Loop, key: str) -> None:
@@ -114,7 +114,7 @@ class Place:
         self.next: int | None = None
 
     async def take(self) -> None:
-        """Find out how far the name has come, and shut out whoever wrote that before."""
+        """Load the stored position and fence the previous writer."""
         found = await self._keys.get(self._key)
         while found.status in (Status.UNKNOWN, Status.NO_QUORUM):
             await self._loop.sleep(PAUSE_S)
@@ -128,7 +128,7 @@ class Place:
 
     async def save(self) -> None:
         """
-        Note that all is done that was handed out.
+        Commit the position after the last delivered record.
 
         :raises LockLostError: another program has taken over.
         """
@@ -137,13 +137,13 @@ class Place:
             try:
                 await self._put(str(place))
             except LockLostError:
-                # Said once for these records.
+                # Raise only once for these records.
                 self._saved = place
                 raise
             self._saved = place
 
     async def _put(self, text: str) -> None:
-        # Repeated until there is an answer, it is done once.
+        # Retries reuse the request id, so the write is applied once.
         request_id = uuid.uuid4().hex
         while True:
             change = await self._keys.put(
@@ -161,9 +161,9 @@ class Place:
 
 class Consumer(AsyncIterator[LogRecord]):
     """
-    Reads a stream of one or several robots under a name; see `swarm.log.consume`.
+    Named reader of a stream on one or more robots; see `swarm.log.consume`.
 
-    :ivar robot: whose record was handed out last.
+    :ivar robot: the robot whose record was delivered last.
     """
 
     def __init__(
@@ -191,7 +191,7 @@ class Consumer(AsyncIterator[LogRecord]):
         self._jobs: list[Job[None]] = []
         self._assigned: frozenset[str] = frozenset()
         self._places: dict[str, Place] = {}
-        # What waits to be taken: of which robot, and what says that it was dealt with.
+        # Pending deliveries: robot, record or error, and a future that is set once it is processed.
         self._ready: deque[tuple[str, LogRecord | Exception, Any]] = deque()
         self._taken: Any = None
         self._waiting: Any = None
@@ -217,9 +217,9 @@ class Consumer(AsyncIterator[LogRecord]):
 
     async def __anext__(self) -> LogRecord:
         """
-        Return the next record; the one before is dealt with then.
+        Return the next record and mark the previous one as processed.
 
-        :raises RecordsGoneError: records are gone that would have come next; go on for the rest.
+        :raises RecordsGoneError: the next records no longer exist; continue iterating for the rest.
         """
         taken, self._taken = self._taken, None
         _resolve(taken)
@@ -235,30 +235,30 @@ class Consumer(AsyncIterator[LogRecord]):
 
     async def done(self) -> None:
         """
-        Note that all records are done that were handed out: nobody gets them again.
+        Commit all delivered records, so that they are not delivered again.
 
-        :raises LockLostError: another program has taken over a robot, and gets its records since
-            the last call again.
+        :raises LockLostError: another program has taken over a robot, and will reread its records
+            since the last call.
         """
         lost = None
         for place in tuple(self._places.values()):
             try:
                 await place.save()
             except LockLostError as error:
-                # The other robots are still this program's.
+                # Keep saving: this program still owns the other robots.
                 lost = error
         if lost is not None:
             raise lost
 
-    # -- beside whoever takes the records ---------------------------------------------------------
+    # -- background jobs ---------------------------------------------------------------------------
 
     async def _share(self) -> None:
-        """Find out again and again which robots are for this program."""
+        """Periodically update the set of robots assigned to this program."""
         while True:
             try:
                 found = await self._keys.range(f'{self._prefix}@members/', linearizable=False)
             except RobotNotFoundError:
-                # As long as the locks hold, so does what was shared out.
+                # The assignment stays valid as long as the locks are held.
                 continue
             members = [item.key for item in found.items]
             if self._own in members:
@@ -267,7 +267,7 @@ class Consumer(AsyncIterator[LogRecord]):
             await self._loop.sleep(LOOK_S)
 
     async def _serve(self, robot: str) -> None:
-        """Hand out the records of a robot while it is for this program."""
+        """Deliver a robot's records while it is assigned to this program."""
         while True:
             if robot not in self._assigned:
                 await self._loop.sleep(LOOK_S)
@@ -276,7 +276,7 @@ class Consumer(AsyncIterator[LogRecord]):
                 async with self._lock(f'{self._prefix}{robot}/holder'):
                     await self._read(robot)
             except (LockLostError, RobotNotFoundError):
-                # Another program has it now, or it is switched off: the others go on.
+                # Another program has taken over, or the robot is off; the other robots continue.
                 await self._loop.sleep(PAUSE_S)
             except Exception as error:  # noqa: BLE001 -- told to whoever takes the records
                 await self._hand_out(robot, error)
@@ -302,7 +302,7 @@ class Consumer(AsyncIterator[LogRecord]):
             offset = page.next
 
     async def _hand_out(self, robot: str, found: LogRecord | Exception) -> None:
-        """Wait until something was taken and dealt with."""
+        """Queue a record or error, and wait until it has been processed."""
         taken = self._loop.future()
         entry = (robot, found, taken)
         self._ready.append(entry)

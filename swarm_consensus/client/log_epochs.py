@@ -1,10 +1,10 @@
 """
-Which robot leads a shared stream, and how far its records count: keys of the committed store.
+Leader and committed range of a shared stream, kept in the committed key-value store.
 
-A shared stream is a chain of epochs. Each is a range of the stream of the robot that led then. A
-record counts once the range covers it, and each change names the version that it replaces, so an
-epoch that has ended grows no more: its leader is fenced. After the virtual log of Delos
-(Balakrishnan et al., 2020), which chains logs in the same way.
+A shared stream is a chain of epochs. Each epoch is a range of its leader's own stream. A record is
+committed once the range covers it. Each update requires the previous version, so a closed epoch
+cannot grow: its leader is fenced. This follows the virtual log of Delos (Balakrishnan et al.,
+2020), which chains logs in the same way.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from swarm_consensus.client.keyvalue_values import KeyChange, KeyRange
 from swarm_consensus.protocols.keyvalue import ResultStatus
 from swarm_consensus.protocols.values import value
 
-# In place of the name of a robot, which never begins so.
+# Used in place of a robot name; real names never start with '@'.
 SHARED = '@shared'
 
 
 class Keys(Protocol):
-    """What a shared stream needs of the key-value store."""
+    """The key-value store methods that a shared stream needs."""
 
     def get(self, key: str) -> Awaitable[KeyRange]: ...
     def put(self, key: str, value: str) -> Awaitable[KeyChange]: ...
@@ -34,13 +34,13 @@ class Keys(Protocol):
 @value
 class Epoch:
     """
-    The time of one leader.
+    The part of a shared stream that one leader wrote.
 
-    :param number: counts the epochs from 1; 0: the stream has none yet.
-    :param token: marks its records among all that the robot has written.
+    :param number: epoch number, starting at 1; 0 if the stream has no epoch yet.
+    :param token: identifies the epoch's records in the robot's stream.
     :param first: offset of its first record in the shared stream.
-    :param end: offset behind its last one there.
-    :param shift: what an offset in the stream of the robot is larger by.
+    :param end: offset after its last record in the shared stream.
+    :param shift: offset in the robot's stream minus offset in the shared stream.
     """
 
     number: int = 0
@@ -52,17 +52,17 @@ class Epoch:
 
     @property
     def text(self) -> str:
-        """Return it as its key holds it."""
+        """Return the epoch serialized as a key value."""
         return json.dumps([self.number, self.token, self.robot, self.first, self.end, self.shift])
 
 
 @value
 class Progress:
     """
-    How far a producer has come.
+    Progress of a producer in a shared stream.
 
-    :param next: all its numbers below this one are in the stream.
-    :param seen: the stream has no other one of it before this offset.
+    :param next: all records numbered below this are in the stream.
+    :param seen: the stream has no other records of this producer before this offset.
     """
 
     next: int
@@ -70,7 +70,7 @@ class Progress:
 
 
 class Epochs:
-    """The keys of one shared stream. Each call raises NoAnswerError where the swarm gives none."""
+    """The keys of one shared stream. Calls raise NoAnswerError if the swarm does not answer."""
 
     def __init__(self, keys: Keys, stream: str) -> None:
         self._keys = keys
@@ -79,12 +79,12 @@ class Epochs:
         self._ended: dict[int, Epoch] = {}
 
     async def head(self) -> tuple[Epoch, int]:
-        """Return the present epoch, and the version of its key."""
+        """Return the current epoch and the version of its key."""
         numbers, version = await self._get(self._head)
         return Epoch(*numbers), version
 
     async def at(self, offset: int, head: Epoch) -> Epoch:
-        """Return the epoch that has an offset."""
+        """Return the epoch that contains an offset."""
         epoch = head
         while offset < epoch.first:
             number = epoch.number - 1
@@ -98,7 +98,7 @@ class Epochs:
         return epoch
 
     async def replace(self, head: Epoch, version: int, new: Epoch) -> bool:
-        """Let the present epoch grow, or another one begin; False: it has changed meanwhile."""
+        """Extend the current epoch or start a new one; return False on a concurrent change."""
         changes = {self._head: new.text}
         if head.number and new.number != head.number:
             changes[f'{self._prefix}epochs/{head.number}'] = head.text
@@ -108,12 +108,12 @@ class Epochs:
         return change.raise_for_status().done
 
     async def progress(self, producer: str) -> Progress | None:
-        """Return what was noted of a producer; None: it has never begun to write."""
+        """Return a producer's stored progress, or None if it has never written."""
         fields, version = await self._get(f'{self._prefix}producers/{producer}')
         return Progress(*fields) if version else None
 
     async def note(self, producer: str, progress: Progress) -> None:
-        """Note how far a producer has come."""
+        """Store a producer's progress."""
         text = json.dumps([progress.next, progress.seen])
         (await self._keys.put(f'{self._prefix}producers/{producer}', text)).raise_for_status()
 

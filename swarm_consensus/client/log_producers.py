@@ -1,4 +1,4 @@
-"""The producers under which a client numbers records that their program does not number."""
+"""Automatic producers, which number the records that a program does not number itself."""
 
 from __future__ import annotations
 
@@ -6,31 +6,31 @@ import uuid
 
 
 class Lane:
-    """A producer of which one append at a time is under way."""
+    """A producer with at most one append in flight."""
 
     def __init__(self) -> None:
         self.producer = uuid.uuid4().hex
         self._number = 1
 
     def count(self, records: int) -> int:
-        """Return the number of the first of so many records."""
+        """Reserve numbers for `records` records and return the first."""
         first, self._number = self._number, self._number + records
         return first
 
 
 class Lanes:
-    """A robot does not remember many producers, so a name is used again once it has its answer."""
+    """Pool of reusable producers, since a robot remembers only a limited number."""
 
     def __init__(self) -> None:
         self._free: list[Lane] = []
 
     def take(self) -> Lane:
-        """Return a producer that nobody uses now; for any thread."""
+        """Return an unused producer; thread-safe."""
         try:
             return self._free.pop()
         except IndexError:
             return Lane()
 
     def give_back(self, lane: Lane) -> None:
-        """Let a producer be used again."""
+        """Return a producer to the pool."""
         self._free.append(lane)

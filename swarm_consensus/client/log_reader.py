@@ -15,7 +15,7 @@ from swarm_consensus.protocols.event_log.records import Reason
 
 
 class Calls(Protocol):
-    """What an iterator needs of a client."""
+    """The client method that `LogReader` needs."""
 
     def read(
         self,
@@ -30,9 +30,9 @@ class Calls(Protocol):
 
 class LogReader(AsyncIterator[LogRecord]):
     """
-    The records of a stream, read as they are taken; for either client.
+    Lazy iterator over the records of a stream, for either client.
 
-    :ivar next: offset from which it goes on; -1: it has not begun.
+    :ivar next: offset of the next read; -1 before the first read.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class LogReader(AsyncIterator[LogRecord]):
         self.next = -1
 
     async def aclose(self) -> None:
-        """End it."""
+        """Stop the iteration."""
         self._closed = True
 
     async def __anext__(self) -> LogRecord:
@@ -69,7 +69,7 @@ class LogReader(AsyncIterator[LogRecord]):
             wait = WAIT_S if self._follow else 0.0
             page = await self._calls.read(self._stream, wait=wait, **begin)
             if page.status is Status.UNKNOWN or (self._follow and is_away(page)):
-                # The robot may be about to start again.
+                # The robot may be restarting.
                 await self._loop.sleep(PAUSE_S)
                 continue
             page.raise_for_status()
@@ -85,7 +85,7 @@ class LogReader(AsyncIterator[LogRecord]):
         return found
 
     def _hold(self, page: LogPage) -> None:
-        """Take a page, with what is missing in its place."""
+        """Buffer a page, with an error in place of each missing range."""
         gone = deque(each for each in page.missing if each.reason is not Reason.COMPACTED)
         for record in page.records:
             while gone and gone[0].first < record.offset:

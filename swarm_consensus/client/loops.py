@@ -1,9 +1,9 @@
 """
-What coroutines of the client need of the loop that runs them: in asyncio, and in rclpy nodes.
+Loop abstraction that lets client coroutines run both in asyncio and in rclpy nodes.
 
-What takes several requests one after the other, or goes on in the background, is written once as a
-coroutine. It gets a `Loop` to begin others, to pause, and to wait. In an rclpy node coroutines can
-be cancelled as in asyncio, by `asyncio.CancelledError` where they wait.
+Operations that need several requests or run in the background are written once, as coroutines. Each
+gets a `Loop` to spawn others, sleep and wait. In an rclpy node, coroutines are cancelled as in
+asyncio: `asyncio.CancelledError` is raised at their current await.
 """
 
 from __future__ import annotations
@@ -28,45 +28,45 @@ T_co = TypeVar('T_co', covariant=True)
 
 
 class Job(Awaitable[T_co], Protocol[T_co]):
-    """A coroutine that runs beside others."""
+    """A coroutine that runs concurrently with others."""
 
     def cancel(self) -> object:
-        """Ask it to end: it gets `asyncio.CancelledError` where it waits."""
+        """Request cancellation, which raises `asyncio.CancelledError` at its current await."""
 
     def done(self) -> bool:
-        """Return whether it has ended, in whichever way."""
+        """Return whether the job has finished, failed or been cancelled."""
 
     def cancelled(self) -> bool:
-        """Return whether it has ended by being cancelled."""
+        """Return whether the job was cancelled."""
 
     def exception(self) -> BaseException | None:
-        """Return what it has raised; None: nothing."""
+        """Return the exception that the job raised, or None."""
 
     def add_done_callback(self, callback: Callable[[Any], object], /) -> object:
-        """Have a function called when it has ended."""
+        """Add a callback to run when the job is done."""
 
 
 class Loop(Protocol):
     """A loop that runs coroutines."""
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Job[T]:
-        """Run a coroutine beside this one."""
+        """Run a coroutine concurrently."""
 
     def sleep(self, seconds: float) -> Awaitable[None]:
-        """Return what is done after a time."""
+        """Return an awaitable that completes after a delay."""
 
     def future(self) -> Any:
-        """Return a future of the loop; `set_result` ends the wait for it."""
+        """Return a new future of this loop; `set_result` completes it."""
 
     def interruption(self) -> Interruption:
-        """Return what can cancel the coroutine that runs now, and take that back."""
+        """Return an `Interruption` for the currently running coroutine."""
 
 
 class Interruption:
     """
-    Cancels a coroutine where it waits in a block, as `asyncio.timeout` does.
+    Cancels a coroutine that is waiting inside a block, like `asyncio.timeout`.
 
-    :param job: that runs it; None: it is none that can be cancelled.
+    :param job: the job that runs the coroutine; None if it cannot be cancelled.
     """
 
     def __init__(self, job: Any) -> None:
@@ -75,13 +75,13 @@ class Interruption:
         self._used = False
 
     def interrupt(self) -> None:
-        """Cancel it."""
+        """Cancel the job."""
         if self._job is not None:
             self._used = True
             self._job.cancel()
 
     def end(self, error: BaseException | None) -> bool:
-        """Return whether the error with which the block ends is this cancellation and no other."""
+        """Return whether the block's error was caused by this cancellation alone."""
         if not self._used:
             return False
         others: bool = self._job.uncancel() > self._cancelling
@@ -92,11 +92,11 @@ class AsyncioLoop:
     """The running event loop."""
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """Run a coroutine beside this one."""
+        """Run a coroutine concurrently."""
         return asyncio.get_running_loop().create_task(coroutine)
 
     def sleep(self, seconds: float) -> Awaitable[None]:
-        """Return what is done after a time."""
+        """Return an awaitable that completes after a delay."""
         return asyncio.sleep(seconds)
 
     def future(self) -> asyncio.Future[Any]:
@@ -104,15 +104,15 @@ class AsyncioLoop:
         return asyncio.get_running_loop().create_future()
 
     def interruption(self) -> Interruption:
-        """Return what can cancel the task that runs now."""
+        """Return an `Interruption` for the current task."""
         return Interruption(asyncio.current_task())
 
 
 class NodeLoop:
     """
-    The executor of an rclpy node, whichever it is.
+    `Loop` implementation for any executor of an rclpy node.
 
-    :param calls: of the client; its timer serves the pauses, too.
+    :param calls: the client's pending calls, whose timer also drives sleeps.
     """
 
     def __init__(self, node: Node, calls: Calls) -> None:
@@ -124,21 +124,21 @@ class NodeLoop:
         job = NodeJob(self._node, self, coroutine)
         executor = self._node.executor
         if executor is None:
-            # The timer of the client is the first that knows when there is one.
+            # No executor yet; the client's timer fires as soon as there is one.
             self.soon(lambda: job.step(0))
         else:
             executor.create_task(job.step, 0)
         return job
 
     def sleep(self, seconds: float) -> PollingFuture[None]:
-        """Return what is done after a time."""
+        """Return an awaitable that completes after a delay."""
         return self._calls.pause(max(seconds, TICK_S))
 
     def soon(self, callback: Callable[[], object]) -> None:
-        """Call back when the node spins, also where the client is closed meanwhile."""
+        """Run a callback when the node spins, even if the client is closed in the meantime."""
 
         def passed(pause: PollingFuture[None]) -> None:
-            # Only that it has ended counts.
+            # Retrieve and ignore any exception; only completion matters.
             pause.exception()
             callback()
 
@@ -149,56 +149,56 @@ class NodeLoop:
         return PollingFuture(self._node)
 
     def interruption(self) -> Interruption:
-        """Return what can cancel the job that runs now, if one does."""
+        """Return an `Interruption` for the currently running job, if any."""
         return Interruption(getattr(_running, 'job', None))
 
 
-# Of each thread: the job whose step it is at.
+# The job that each thread is currently running.
 _running = threading.local()
 
 
 class NodeJob(PollingFuture[T]):
     """
-    A coroutine that the executor of a node runs step by step, and that can be cancelled.
+    A cancellable coroutine that a node's executor runs step by step.
 
-    :param loop: for pauses, where the coroutine awaits a future of an rclpy that does not say so.
+    :param loop: used to poll when an older rclpy does not yield the awaited future.
     """
 
     def __init__(self, node: Node, loop: NodeLoop, coroutine: Coroutine[Any, Any, T]) -> None:
         super().__init__(node)
         self._loop = loop
         self._coroutine = coroutine
-        # Held during a step: a MultiThreadedExecutor may come with the next one meanwhile.
+        # Held during a step, since a MultiThreadedExecutor may start the next one concurrently.
         self._stepping = threading.Lock()
-        # Held for a moment by whoever looks at what follows, or changes it, in any thread.
+        # Guards the fields below against access from other threads.
         self._counting = threading.Lock()
-        # Counts the steps. What wakes the coroutine names the step after which it was awaited.
+        # Step counter. Each wake-up carries the number of the step that requested it.
         self._steps = 0
         self._cancel_asked = False
         self._cancelling = 0
 
     def cancelling(self) -> int:
-        """Return how often it was asked to end; see `asyncio.Task`."""
+        """Return the number of cancellation requests; see `asyncio.Task`."""
         return self._cancelling
 
     def uncancel(self) -> int:
-        """Take one of these back, and return how many are left."""
+        """Withdraw one cancellation request and return the number remaining."""
         with self._counting:
             self._cancelling = max(0, self._cancelling - 1)
             return self._cancelling
 
     def done(self) -> bool:
-        """Return whether it has ended, in whichever way."""
+        """Return whether the job has finished, failed or been cancelled."""
         return bool(super().done() or self.cancelled())
 
     def result(self) -> T:
-        """Return what the coroutine has returned, or raise what it has raised."""
+        """Return the coroutine's result, or raise its exception."""
         if self.cancelled():
             raise asyncio.CancelledError
         return super().result()
 
     def cancel(self) -> None:
-        """Ask the coroutine to end."""
+        """Request cancellation of the coroutine."""
         with self._counting:
             steps = self._steps
             if self.done():
@@ -207,7 +207,7 @@ class NodeJob(PollingFuture[T]):
                 self._cancelling += 1
                 self._cancel_asked = True
             else:
-                # Another thread may be about to begin it, and passes over it now.
+                # Make another thread that is about to run the first step skip it.
                 self._steps = 1
         if steps:
             self._wake(steps)
@@ -217,9 +217,9 @@ class NodeJob(PollingFuture[T]):
 
     def step(self, after: int) -> None:
         """
-        Run until the coroutine waits or ends; in the executor.
+        Run the coroutine until it waits or finishes; called in the executor.
 
-        :param after: number of the step that it follows; it is left out where another one has.
+        :param after: number of the preceding step; the call is ignored if a later step has run.
         """
         with self._stepping:
             with self._counting:
@@ -240,7 +240,8 @@ class NodeJob(PollingFuture[T]):
             except Exception as error:  # noqa: BLE001 -- handed to whoever awaits it
                 self.set_exception(error)
                 if isinstance(error, ClientClosedError):
-                    # Who closes the client need not await it; else rclpy complains of that.
+                    # Retrieve the exception so rclpy does not log it; a closed client's jobs need
+                    # not be awaited.
                     self.exception()
             else:
                 self._await(awaited)
@@ -261,20 +262,20 @@ class NodeJob(PollingFuture[T]):
         if executor is not None:
             executor.create_task(self.step, after)
             return
-        # The node does not spin now; the timer of the client is the first that knows when it does.
+        # The node is not spinning; the client's timer fires as soon as it is.
         with suppress(ClientClosedError):
             self._loop.soon(lambda: self._wake(after))
 
 
 async def ended(loop: Loop, *jobs: Job[Any]) -> None:
-    """Wait until all jobs have ended, in whichever way."""
+    """Wait until all jobs are done, regardless of their outcome."""
     for job in jobs:
         if not job.done():
             await _end_of(loop, [job])
 
 
 async def first_ended(loop: Loop, jobs: Iterable[Job[Any]]) -> None:
-    """Wait until one of the jobs has ended, and raise what it has raised."""
+    """Wait until one of the jobs is done, and propagate its exception."""
     jobs = tuple(jobs)
     await _end_of(loop, jobs)
     for job in jobs:
@@ -284,10 +285,10 @@ async def first_ended(loop: Loop, jobs: Iterable[Job[Any]]) -> None:
 
 async def finally_await(work: Awaitable[T], clean_up: Callable[[], Awaitable[object]]) -> T:
     """
-    Await the work and then the clean-up, whatever the work raises.
+    Await `work` and then `clean_up`, even if `work` raises.
 
-    Not `try` and `finally`: Python closes a coroutine whose loop has ended while it waited, and
-    nothing can be awaited in it from then on.
+    `try`/`finally` is not enough: Python closes a suspended coroutine whose loop has stopped, and a
+    closed coroutine cannot await.
     """
     try:
         result = await work
@@ -301,7 +302,7 @@ async def finally_await(work: Awaitable[T], clean_up: Callable[[], Awaitable[obj
 
 
 async def race(loop: Loop, *coroutines: Coroutine[Any, Any, object]) -> None:
-    """Run coroutines until one has ended, cancel the others, and raise what the first raised."""
+    """Run coroutines until one finishes, cancel the others, and propagate its exception."""
     jobs = [loop.spawn(coroutine) for coroutine in coroutines]
 
     async def stop() -> None:
@@ -313,13 +314,13 @@ async def race(loop: Loop, *coroutines: Coroutine[Any, Any, object]) -> None:
 
 
 def _end_of(loop: Loop, jobs: Iterable[Job[Any]]) -> Any:
-    """Return what is done as soon as one of the jobs is."""
+    """Return a future that completes as soon as any of the jobs does."""
     waiting = loop.future()
     end = _ends(waiting)
     for job in jobs:
         job.add_done_callback(end)
         if job.done():
-            # In Jazzy a future that was cancelled just before calls nobody any more.
+            # In Jazzy, a future that was just cancelled does not run new callbacks.
             end(job)
     return waiting
 
@@ -334,24 +335,24 @@ def _ends(waiting: Any) -> Callable[[Any], None]:
 
 class Deadline:
     """
-    A time that may be put off.
+    A deadline that can be postponed.
 
-    :param seconds: from now.
+    :param seconds: time from now until the deadline.
     """
 
     def __init__(self, seconds: float) -> None:
         self.put_off(seconds)
 
     def put_off(self, seconds: float) -> None:
-        """Set it to so long from now."""
+        """Set the deadline to `seconds` from now."""
         self._at_s = time.monotonic() + seconds
 
     @property
     def left(self) -> float:
-        """Return how long it is until then, s; 0: it has passed."""
+        """Return the remaining time in seconds, or 0 if the deadline has passed."""
         return max(0.0, self._at_s - time.monotonic())
 
     async def passed(self, loop: Loop) -> None:
-        """Wait until it has passed, however often it is put off."""
+        """Wait until the deadline has passed, including any postponements."""
         while left := self.left:
             await loop.sleep(left)

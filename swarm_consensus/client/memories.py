@@ -1,4 +1,4 @@
-"""What the robots remember, as `SwarmClient.memory`."""
+"""The robots' memories, as `SwarmClient.memory`."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ Place = tuple[float, float]
 @value
 class RememberOutcome(Outcome):
     """
-    What became of a note.
+    The result of storing a memory.
 
-    :param status: DECIDED if the robot has it on its disk.
+    :param status: DECIDED if the robot has written it to disk.
     """
 
     _asked = 'a note'
@@ -38,19 +38,19 @@ class RememberOutcome(Outcome):
 @value
 class RecalledMemory:
     """
-    Something that robots remember.
+    A memory returned by recall.
 
-    :param robot: that has told it.
-    :param kind: what it came from, such as 'note', 'object', 'decision' or 'task'.
+    :param robot: the robot that returned it.
+    :param kind: source of the memory, such as 'note', 'object', 'decision' or 'task'.
     :param time: when it happened, s since 1970.
-    :param place: x and y in the frame of the map, m; None: not known.
-    :param about: name of what it is about, such as an object or a task; '': it has none.
-    :param robots: all that remember the same event, or the same thing.
-    :param score: how well it fits the text that was asked for; the higher the better.
-    :param confidence: how sure the robot was, up to 1.
-    :param relations: of what it is about, such as `('on', 'shelf_2')`.
-    :param gone: it says that the thing is not there any more.
-    :param picture: JPEG; empty where there is none, or it was not asked for.
+    :param place: x and y in the map frame, m; None if unknown.
+    :param about: name of the thing it refers to, such as an object or a task; '' if there is none.
+    :param robots: all robots that remember the same event or thing.
+    :param score: relevance to the query text; higher is better.
+    :param confidence: the robot's confidence, up to 1.
+    :param relations: relations of `about` to other things, such as `('on', 'shelf_2')`.
+    :param gone: whether the memory records that the thing has disappeared.
+    :param picture: JPEG image; empty if there is none or it was not requested.
     """
 
     robot: str
@@ -70,18 +70,18 @@ class RecalledMemory:
 @value
 class MemoryList(Answer):
     """
-    What the robots remember.
+    The result of a recall query.
 
     :param status: DECIDED if at least one robot has answered.
-    :param memories: `RecalledMemory`, the best first.
+    :param memories: `RecalledMemory` values, best match first.
     :param answered: robots whose memories were searched.
-    :param silent: robots that did not answer in time, or not in full.
-    :param by_words: robots that compared words alone, as they had no language model.
-    :param things: names that the steps lead to; without steps, what the memories are about.
-    :param truncated: a step reached its limit of 100 things, so some may be missing.
-    :param skipped: robots that were not asked, as by their sketches they know nothing of it.
-    :param sketch_age: s since the oldest of these sketches was confirmed.
-    :param rejected: robots whose answer made no sense and was left out.
+    :param silent: robots whose answer was late, missing or incomplete.
+    :param by_words: robots that used keyword matching only, because they had no language model.
+    :param things: names reached by the steps; without steps, the names that the memories refer to.
+    :param truncated: whether a step reached its limit of 100 things, so some may be missing.
+    :param skipped: robots that were not queried because their sketches show no match.
+    :param sketch_age: seconds since the oldest of these sketches was confirmed.
+    :param rejected: robots whose answer was invalid and was discarded.
     """
 
     _asked = 'the memories'
@@ -100,16 +100,16 @@ class MemoryList(Answer):
 
     @property
     def share(self) -> float:
-        """Return the share of the robots that have answered, or know nothing of it; up to 1."""
+        """Return the fraction of robots that answered or were skipped, 0..1."""
         heard = len(self.answered) + len(self.skipped)
         return heard / max(1, heard + len(self.silent) + len(self.rejected))
 
 
 class Memories(ClientMethods):
     """
-    What `SwarmClient` can do with the memories of all robots (docs/recall.md).
+    `SwarmClient` methods for the memories of all robots (docs/recall.md).
 
-    Each robot keeps its own on its disk, and answers for them.
+    Each robot stores its own memories on disk and answers queries about them.
     """
 
     def remember(
@@ -127,18 +127,17 @@ class Memories(ClientMethods):
         timeout: float = 5.0,
     ) -> PollingFuture[RememberOutcome]:
         """
-        Have the robot remember something.
+        Store a memory on the robot.
 
-        :param text: up to 1000 characters.
-        :param kind: by which rules in `swarm.yaml` apply, and questions can choose.
-        :param place: x and y in the frame of the map, m.
-        :param about: name of what it is about, such as an object.
-        :param time: when it happened, s since 1970; 0: now.
-        :param event: with a name, it is remembered once, and counts as one where several robots
-            remember it.
-        :param confidence: how sure it is, from 0 to 1.
-        :param relations: of what it is about, such as `[('on', 'shelf_2')]`: on, in, near,
-            carried_by, part_of, seen_by or same_as.
+        :param text: text of the memory, up to 1000 characters.
+        :param kind: category, used by the rules in `swarm.yaml` and as a query filter.
+        :param place: x and y in the map frame, m.
+        :param about: name of the thing it refers to, such as an object.
+        :param time: when it happened, s since 1970; 0 means now.
+        :param event: optional event name; a named event is stored once, and merged across robots.
+        :param confidence: confidence, from 0 to 1.
+        :param relations: relations of `about` to other things, such as `[('on', 'shelf_2')]`: on,
+            in, near, carried_by, part_of, seen_by or same_as.
         :param picture: JPEG of up to 8000 bytes.
         :returns: the `RememberOutcome`.
         """
@@ -186,24 +185,25 @@ class Memories(ClientMethods):
         timeout: float = 2.0,
     ) -> PollingFuture[MemoryList]:
         """
-        Ask all robots what they remember. All that is given must fit.
+        Search the memories of all robots. A memory must match all given filters.
 
-        :param text: what fits it best comes first; '': the newest comes first. Words in double
-            quotes must occur.
+        :param text: query text; results are sorted by relevance, or newest first if it is ''. Words
+            in double quotes are required.
         :param kinds: only memories of these kinds.
-        :param about: only what is about this, such as an object.
-        :param near: only what happened near this place (x and y, m), or near something of this
-            name, or that these words describe.
-        :param within: how near, m.
-        :param since: only what happened from then on, s since 1970.
-        :param until: only what happened until then, s since 1970.
-        :param robots: only what these robots remember.
-        :param steps: only things that these steps lead to, such as `['near(object_17)', 'on']`.
-        :param latest: only the newest memory of each thing counts, and nothing that is gone.
-        :param confidence_min: only what a robot was at least so sure of.
-        :param pictures: memories come with their pictures.
-        :param count: most memories, up to 100.
-        :param timeout: s; then the answer is what has come.
+        :param about: only memories about this name, such as an object.
+        :param near: only memories near this position (x and y, m), or near a thing with this name
+            or description.
+        :param within: radius for `near`, m.
+        :param since: earliest time of a memory, s since 1970.
+        :param until: latest time of a memory, s since 1970.
+        :param robots: only memories of these robots.
+        :param steps: only things reached by these relation steps, such as `['near(object_17)',
+            'on']`.
+        :param latest: use only the newest memory of each thing, and omit things that are gone.
+        :param confidence_min: minimum confidence of a memory.
+        :param pictures: whether to include images.
+        :param count: maximum number of memories, up to 100.
+        :param timeout: seconds to wait before returning the answers received so far.
         :returns: the `MemoryList`.
         """
         if not 0 <= count < 2**32:
@@ -244,7 +244,7 @@ class AsyncioMemories(Twin):
 
 
 def _texts(given: Sequence[str]) -> list[str]:
-    """Return a list of texts, also where one was given alone."""
+    """Return a list of strings, wrapping a single string if necessary."""
     return [carried(each) for each in ([given] if given and isinstance(given, str) else given)]
 
 

@@ -1,4 +1,4 @@
-"""What the methods of all features of a client have in common."""
+"""Base class of the method groups of all client features."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ T = TypeVar('T')
 
 
 class ClientMethods:
-    """Methods of a client that ask one robot, or watch it."""
+    """Base class of client methods that query or watch a robot."""
 
     def __init__(self, connection: RobotConnection) -> None:
         self._connection = connection
@@ -30,9 +30,9 @@ class ClientMethods:
         **options: P.kwargs,
     ) -> PollingFuture[T]:
         """
-        Run a coroutine that uses methods of this client, and return a future of its end.
+        Run a coroutine that uses this client's methods, and return a future of its result.
 
-        :param coroutine: is given these methods, or their asyncio twins, and the loop that runs it.
+        :param coroutine: receives these methods, or their asyncio twins, and the loop that runs it.
         """
         self._connection.check_open()
         return self._connection.loop.spawn(

@@ -1,4 +1,4 @@
-"""Reading all missions page by page, though missions begin and are forgotten meanwhile."""
+"""Pagination over all missions that tolerates concurrent additions and deletions."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from collections.abc import Awaitable, Callable, Sequence
 from swarm_consensus.client.mission_values import MissionList, MissionReport
 from swarm_consensus.decision.types import Status
 
-# How far to go back where missions have moved up.
+# Number of positions to go back when deletions have shifted the list.
 STEP_BACK = 100
 
 
 class MissionPages:
     """
-    The missions of a robot.
+    Paginated reader of a robot's missions.
 
-    Pages are numbered by place, and places move. So each page begins with the last mission of the
-    one before, or with one before that.
+    Pages are addressed by position, and positions shift. Each page therefore starts at or before
+    the last mission of the previous page.
 
-    :param ask: reads a page, given the number of its first mission, from 1.
+    :param ask: reads a page, given the 1-based position of its first mission.
     """
 
     def __init__(self, ask: Callable[[int], Awaitable[MissionList]]) -> None:
@@ -28,9 +28,9 @@ class MissionPages:
 
     async def read(self, after: str) -> tuple[Sequence[MissionReport], bool] | None:
         """
-        Return the missions that follow, and whether there are more; None: no answer came.
+        Return the next missions and whether more follow, or None if the read failed.
 
-        :param after: name of the last mission that was read; '': begin anew.
+        :param after: name of the last mission read; '' starts from the beginning.
         """
         if not after:
             self._place = 0
@@ -42,7 +42,7 @@ class MissionPages:
             if not self._place:
                 self._first = first
             elif first == self._first:
-                # A robot of an earlier release gives this page whatever it is asked for.
+                # A robot with an older release always returns the first page.
                 return (), False
             elif not first or first > after:
                 self._place = max(0, self._place - STEP_BACK)

@@ -1,4 +1,4 @@
-"""What the swarm answers about missions, and how it is made of messages."""
+"""Result types for missions, and their conversion from messages."""
 
 from __future__ import annotations
 
@@ -14,18 +14,20 @@ from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ChangeMission, ListMissions
 
-# A mission has no longer history when it is first told: how others of its name ended is past.
+# Maximum history length in a mission's first report; distinguishes a reused name from a stale
+# report.
 BEGIN_EVENTS_MAX = 3
 
 
 @value
 class MissionChange(Outcome):
     """
-    The result of a change of a mission.
+    The result of a change to a mission.
 
-    :param status: DECIDED if it was done; otherwise REFUSED, NO_QUORUM or UNKNOWN.
-    :param index: log index of the entry that holds it.
-    :param result: what the log answered, such as EXISTS; None: it was not asked, or no answer came.
+    :param status: DECIDED if the change was applied; otherwise REFUSED, NO_QUORUM or UNKNOWN.
+    :param index: log index of the entry that holds the change.
+    :param result: the log's result, such as EXISTS; None if the log was not reached or did not
+        respond.
     """
 
     _asked = 'the mission'
@@ -38,7 +40,7 @@ class MissionChange(Outcome):
 
 @value
 class MissionEntry:
-    """An event in a history, for people; `number` counts from 1, `time` is committed time in s."""
+    """A readable history event; `number` starts at 1, and `time` is committed time in s."""
 
     number: int
     time: float
@@ -49,10 +51,9 @@ class MissionEntry:
 @value
 class MissionReport:
     """
-    The state of a mission at the robot that was asked; the fields are those of
-    msg/MissionState.msg.
+    The state of a mission on the queried robot; the fields match msg/MissionState.msg.
 
-    :param result: what its code returned, if it has completed.
+    :param result: return value of the mission's code, if it has completed.
     """
 
     mission: str
@@ -72,10 +73,10 @@ class MissionReport:
 @value
 class MissionList(Answer):
     """
-    Missions in order of their names, and the history of the one that was asked for.
+    Missions sorted by name, and the history of the requested mission.
 
     :param status: DECIDED if the robot has answered.
-    :param more: there are more missions, or events.
+    :param more: whether more missions or events follow.
     """
 
     _asked = 'the mission'
@@ -90,9 +91,9 @@ class MissionList(Answer):
 @value
 class MissionAnswer:
     """
-    The answer of the code of a mission.
+    The answer of a mission's code to a query.
 
-    :param reason: why there is no answer; '': there is one.
+    :param reason: why there is no answer; '' on success.
     """
 
     answer: object
@@ -102,14 +103,15 @@ class MissionAnswer:
 @value
 class MissionRun(Answer):
     """
-    The result of a mission that somebody waited for.
+    The result of waiting for a mission.
 
-    :param status: DECIDED if the mission has ended, in whichever way; REFUSED or NO_QUORUM if it
-        has not begun; UNKNOWN if it may still go on.
-    :param begun: the mission has begun, by this call or before.
-    :param mission: how it ended; None: not known.
-    :param result: DONE if this call has begun the mission, EXISTS if there was one of this name.
-        Otherwise what the log answered, such as FULL; None: it was not asked, or no answer came.
+    :param status: DECIDED if the mission has ended, with any outcome; REFUSED or NO_QUORUM if it
+        has not started; UNKNOWN if it may still be running.
+    :param begun: whether the mission was started, by this call or earlier.
+    :param mission: final state of the mission; None if unknown.
+    :param result: DONE if this call started the mission, EXISTS if the name was already in use, or
+        another result from the log, such as FULL. None if the log was not reached or did not
+        respond.
     """
 
     _asked = 'the mission'
@@ -122,18 +124,18 @@ class MissionRun(Answer):
 
     @property
     def completed(self) -> bool:
-        """Whether it has ended well; `mission.result` is what its code returned."""
+        """Whether the mission succeeded; `mission.result` is then its return value."""
         return self.mission is not None and self.mission.status is MissionStatus.COMPLETED
 
 
 def change_from(response: ChangeMission.Response) -> MissionChange:
-    """Return what became of a change."""
+    """Convert a `ChangeMission` response to a `MissionChange`."""
     result = MissionResultStatus(response.result) if response.result else None
     return MissionChange(Status(response.status), response.reason, response.index, result)
 
 
 def follows(new: MissionReport, old: MissionReport) -> bool:
-    """Return whether a report comes after another one, of the same mission or the next so named."""
+    """Return whether a report is newer, for the same mission or a later one with that name."""
     if old.status.closed and not new.status.closed:
         return new.run == 1 and new.history_length <= BEGIN_EVENTS_MAX
     if (new.run, new.history_length) == (old.run, old.history_length):
@@ -142,10 +144,10 @@ def follows(new: MissionReport, old: MissionReport) -> bool:
 
 
 def run_from(result: RunMission.Result) -> MissionRun:
-    """Return how a mission that was run has ended."""
+    """Convert a `RunMission` result to a `MissionRun`."""
     status = Status(result.status)
     ended = report_from(result.state) if status is Status.DECIDED else None
-    # Robots of an earlier release say nothing of it, and newer ones may say what is not known here.
+    # Older releases leave the error empty, and newer ones may send an unknown name.
     refused = None if result.begun else MissionResultStatus.__members__.get(result.state.error)
     return MissionRun(status, result.state.reason, result.begun, ended, refused)
 
@@ -156,6 +158,6 @@ def list_from(response: ListMissions.Response) -> MissionList:
 
 
 def report_from(state: MissionState) -> MissionReport:
-    """Return how a mission stands."""
+    """Convert a `MissionState` message to a `MissionReport`."""
     result = json.loads(state.result) if state.status == MissionStatus.COMPLETED else None
     return from_message(MissionReport, state, result=result)

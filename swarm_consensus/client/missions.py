@@ -41,7 +41,7 @@ from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
 
 class MissionMethods(ClientMethods):
-    """What `SwarmClient` can do with missions."""
+    """`SwarmClient` methods for missions."""
 
     def begin_mission(
         self,
@@ -53,14 +53,14 @@ class MissionMethods(ClientMethods):
         request_id: str = '',
     ) -> PollingFuture[MissionChange]:
         """
-        Begin a mission.
+        Start a mission.
 
         :param mission: name of the mission, unique in the swarm.
-        :param name: name of its code, as in `missions` of swarm.yaml.
-        :param input: any value that JSON can hold.
-        :param timeout: s; afterwards the status is NO_QUORUM or UNKNOWN.
-        :param request_id: the mission begins once for each id, however often it is sent; empty: a
-            new id.
+        :param name: name of the mission's code, as listed under `missions` in swarm.yaml.
+        :param input: any JSON-serializable value.
+        :param timeout: seconds until the status becomes NO_QUORUM or UNKNOWN.
+        :param request_id: the mission starts once per id, however often it is sent; empty generates
+            a new id.
         :returns: the `MissionChange`.
         """
         operation = ChangeMission.Request.BEGIN
@@ -77,20 +77,21 @@ class MissionMethods(ClientMethods):
         on_progress: Callable[[MissionReport], object] | None = None,
     ) -> PollingFuture[MissionRun]:
         """
-        Begin a mission, if it has not begun yet, and wait for its end.
+        Start a mission unless it has already started, and wait for it to end.
 
-        Cancelling the call asks the mission to end. `cancel_mission` does so too, and then this
-        call returns how it ended. If the call times out, or this client or its robot ends, the
-        mission goes on; make the same call again to wait for it.
+        Cancelling the call requests cancellation of the mission. So does `cancel_mission`, after
+        which this call returns the final state. If the call times out, or this client or its robot
+        stops, the mission continues; repeat the call to wait for it.
 
-        :param mission: name of the mission, unique in the swarm; each name begins once.
-        :param name: name of its code, as in `missions` of swarm.yaml.
-        :param input: any value that JSON can hold.
-        :param timeout: for the end, s; afterwards the status is UNKNOWN.
-        :param begin_timeout: for the beginning, s; afterwards the status is NO_QUORUM or UNKNOWN.
-        :param on_progress: called with each change of the mission, from when the robot has found
+        :param mission: name of the mission, unique in the swarm; each name is started once.
+        :param name: name of the mission's code, as listed under `missions` in swarm.yaml.
+        :param input: any JSON-serializable value.
+        :param timeout: seconds to wait for the end; the status is then UNKNOWN.
+        :param begin_timeout: seconds to wait for the start; the status is then NO_QUORUM or
+            UNKNOWN.
+        :param on_progress: called with each change of the mission, once the robot has discovered
             this client in DDS.
-        :returns: the `MissionRun`; `RobotNotFoundError` is raised if the robot stays away.
+        :returns: the `MissionRun`; `RobotNotFoundError` is raised if the robot stays unreachable.
         """
         if not timeout > 0:
             raise ValueError(f'timeout is {timeout} s, must be greater than 0')
@@ -106,7 +107,7 @@ class MissionMethods(ClientMethods):
         *,
         on_progress: Callable[[MissionReport], object] | None,
     ) -> PollingFuture[MissionRun]:
-        """Wait for the end of a mission that has begun."""
+        """Wait for a started mission to end."""
         feedback = None
         if on_progress is not None:
             tell = on_progress
@@ -118,7 +119,7 @@ class MissionMethods(ClientMethods):
         return self._connection.run(
             RunMission,
             'run_mission',
-            # The timeout of the goal is that of the begin.
+            # Pass a function, so that the goal keeps its start timeout.
             lambda _: goal,
             convert=run_from,
             otherwise=lambda _: MissionRun(Status.UNKNOWN, unseen),
@@ -130,11 +131,11 @@ class MissionMethods(ClientMethods):
 
     def wait_mission(self, mission: str, *, timeout: float = math.inf) -> PollingFuture[MissionRun]:
         """
-        Wait for the end of a mission that somebody has begun.
+        Wait for an already started mission to end.
 
-        Unlike with `run_mission`, the mission goes on if you cancel the call.
+        Unlike with `run_mission`, cancelling the call does not cancel the mission.
 
-        :param timeout: s; afterwards the status is UNKNOWN.
+        :param timeout: seconds until the status becomes UNKNOWN.
         :returns: the `MissionRun`; REFUSED if the robot knows no such mission.
         """
         if not timeout > 0:
@@ -150,14 +151,14 @@ class MissionMethods(ClientMethods):
         timeout: float = 5.0,
         request_id: str = '',
     ) -> PollingFuture[MissionChange]:
-        """Send a signal to a mission; it arrives once for each request id."""
+        """Send a signal to a mission; it is delivered once per request id."""
         operation = ChangeMission.Request.SIGNAL
         return self._change_mission(operation, mission, name, json_of(payload), timeout, request_id)
 
     def cancel_mission(
         self, mission: str, reason: str = '', *, timeout: float = 5.0
     ) -> PollingFuture[MissionChange]:
-        """Ask a mission to end."""
+        """Request cancellation of a mission."""
         operation = ChangeMission.Request.CANCEL
         return self._change_mission(operation, mission, '', reason, timeout, '')
 
@@ -205,11 +206,11 @@ class MissionMethods(ClientMethods):
         self, prefix: str = '', *, first: int = 1, count_max: int = 1000, timeout: float = 5.0
     ) -> PollingFuture[MissionList]:
         """
-        Read a page of missions, in order of their names, as this robot knows them.
+        Read a page of missions, sorted by name, from this robot's local state.
 
-        :param prefix: of the names.
-        :param first: number of the first mission in the page, from 1.
-        :param count_max: most missions in the page, up to 1000.
+        :param prefix: prefix of the mission names.
+        :param first: 1-based position of the first mission in the page.
+        :param count_max: maximum number of missions per page, up to 1000.
         :returns: the `MissionList`.
         """
         return self._list_missions(
@@ -219,7 +220,7 @@ class MissionMethods(ClientMethods):
     def mission(
         self, mission: str, *, history_from: int = 1, count_max: int = 1000, timeout: float = 5.0
     ) -> PollingFuture[MissionList]:
-        """Read one mission, and its history from the event `history_from` on."""
+        """Read one mission and its history, starting at event `history_from`."""
         if not mission:
             raise ValueError('the name of the mission is empty; missions() returns all missions')
         return self._list_missions(
@@ -231,13 +232,13 @@ class MissionMethods(ClientMethods):
         """
         Iterate over the states of all missions that have not ended, and then over each change.
 
-        If changes were missed, because the robot was restarted or the client has changed to another
-        one, you get the newest state of each mission.
+        If changes were missed because of a robot restart or a failover, you get the latest state of
+        each mission.
 
-        :param prefix: of the names; '': all missions.
-        :param past: begin also with missions that have ended.
-        :raises OverrunError: while iterating, if the program is too slow; list the missions for the
-            rest.
+        :param prefix: prefix of the mission names; '' for all missions.
+        :param past: also include missions that have already ended.
+        :raises OverrunError: during iteration, if the program is too slow; list the missions to
+            catch up.
         """
 
         carried(prefix)
@@ -303,7 +304,7 @@ async def _run(
     try:
         begun = await begin()
     except asyncio.CancelledError:
-        # It may begin all the same; the same request tells, and does not begin it again.
+        # The mission may still start; an idempotent retry shows whether it must be cancelled.
         with suppress(SwarmClientError):
             if (await begin()).status is not Status.REFUSED:
                 await calls.cancel_mission(goal.mission, 'its run_mission was cancelled')

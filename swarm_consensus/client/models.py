@@ -1,4 +1,4 @@
-"""The exchange of models, as methods of `SwarmClient`."""
+"""Model exchange, as methods of `SwarmClient`."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 @value
 class ModelParameters:
     """
-    Parameters of a model that are in force.
+    The current parameters of a model.
 
-    :param found: the robot has the parameters; if not, only `reason` is filled.
-    :param reason: why it does not have them: there is no such model, or parts are still missing.
-    :param revision: revision of the decision on `model/<name>`; 0: there is none, and those of the
-        model file are in force.
+    :param found: whether the robot has the parameters; if not, only `reason` is set.
+    :param reason: why they are unavailable: the model is unknown, or parts are still missing.
+    :param revision: revision of the decision on `model/<name>`; 0 if there is none and the model
+        file's parameters apply.
     :param parameters_hash: hash of the parameters, hex.
-    :param arrays: values by the names of the initializers.
+    :param arrays: values by initializer name.
     """
 
     model: str
@@ -47,9 +47,9 @@ class Contribution:
     """
     The result of a contribution.
 
-    :param reason: why it was not accepted; '': it was.
-    :param version: counts the contributions of the robot.
-    :param base: `parameters_hash` of the parameters that the training began with.
+    :param reason: why it was rejected; '' if it was accepted.
+    :param version: sequence number of the robot's contribution.
+    :param base: `parameters_hash` of the parameters that training started from.
     """
 
     accepted: bool
@@ -63,8 +63,8 @@ class Merged:
     """
     The result of a merge.
 
-    :param decision: on `model/<name>`; its status is the outcome.
-    :param contributors: robots whose contributions are in it.
+    :param decision: the decision on `model/<name>`; its status is the outcome.
+    :param contributors: robots whose contributions were merged.
     """
 
     decision: Decision
@@ -72,14 +72,14 @@ class Merged:
 
 
 class ModelMethods(ClientMethods):
-    """What `SwarmClient` can do with models that the robots share."""
+    """`SwarmClient` methods for the models that the robots share."""
 
     def read_model(self, model: str, *, timeout: float = 10.0) -> PollingFuture[ModelParameters]:
         """
-        Read the parameters in force, to continue the training from them.
+        Read a model's current parameters, to continue training from them.
 
-        :param model: its name in the exchange.
-        :param timeout: s.
+        :param model: name of the model in the exchange.
+        :param timeout: time to wait for the response, s.
         :returns: the `ModelParameters`.
         """
 
@@ -115,14 +115,14 @@ class ModelMethods(ClientMethods):
         timeout: float = 10.0,
     ) -> PollingFuture[Contribution]:
         """
-        Hand in what this robot has learnt.
+        Submit the parameters that this robot has trained.
 
-        :param model: its name in the exchange.
-        :param arrays: new values by the names of the initializers; the others keep their values.
+        :param model: name of the model in the exchange.
+        :param arrays: new values by initializer name; other initializers keep their values.
         :param weight: weight in a weighted mean, above 0, such as the number of examples.
-        :param base: `parameters_hash` of the parameters that the training began with; empty: those
-            in force.
-        :param timeout: s.
+        :param base: `parameters_hash` of the parameters that training started from; empty means the
+            current ones.
+        :param timeout: time to wait for the response, s.
         :returns: the `Contribution`.
         """
         for name in arrays:
@@ -146,12 +146,12 @@ class ModelMethods(ClientMethods):
         self, model: str, *, contributions_min: int = 1, timeout: float = 20.0
     ) -> PollingFuture[Merged]:
         """
-        Merge the contributions, try the result at this robot, and let the swarm decide on it.
+        Merge the contributions, test the result on this robot, and propose it to the swarm.
 
-        :param model: its name in the exchange.
-        :param contributions_min: how many robots must have contributed.
-        :param timeout: s; half of it for the trial, half for the decision.
-        :returns: the `Merged`.
+        :param model: name of the model in the exchange.
+        :param contributions_min: minimum number of contributing robots.
+        :param timeout: total time in seconds, half for the test and half for the decision.
+        :returns: the `Merged` result.
         """
 
         def otherwise(why: str) -> Merged:

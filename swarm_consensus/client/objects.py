@@ -1,4 +1,4 @@
-"""The map of objects that all robots have together, as `SwarmClient.objects`."""
+"""The robots' shared object map, as `SwarmClient.objects`."""
 
 from __future__ import annotations
 
@@ -31,16 +31,16 @@ class MapObject:
     """
     An object in the map.
 
-    :param id: such as `object_17`: the same on all robots.
-    :param labels: what it may be, the likeliest first.
-    :param probabilities: for each label, that the object exists and has this label.
-    :param status: DECIDED if the first label is sure enough, otherwise LOW_CONFIDENCE.
+    :param id: object id, such as `object_17`; the same on all robots.
+    :param labels: candidate labels, most likely first.
+    :param probabilities: for each label, the probability that the object exists and has that label.
+    :param status: DECIDED if the first label is confident enough, otherwise LOW_CONFIDENCE.
     :param voters: robots that see the object or have seen it.
-    :param position: m, in the frame of the map.
-    :param covariance: of the position, m^2, row by row.
-    :param velocity: m/s; 0 while it stands still.
-    :param size: m, along the axes of the frame; 0: not known.
-    :param aliases: ids that it had before.
+    :param position: position in the map frame, m.
+    :param covariance: position covariance in row-major order, m^2.
+    :param velocity: velocity, m/s; 0 while stationary.
+    :param size: extent along the axes of the frame, m; 0 if unknown.
+    :param aliases: previous ids of the object.
     """
 
     id: str
@@ -57,21 +57,21 @@ class MapObject:
 
     @property
     def label(self) -> str:
-        """Return the likeliest label; '': nothing is known of what it is."""
+        """Return the most likely label, or '' if the object is unclassified."""
         return self.labels[0] if self.labels else ''
 
 
 @value
 class ObjectList(Answer):
     """
-    The map of objects as a robot has it.
+    One robot's view of the object map.
 
-    :param status: DECIDED if the robot has a map; UNDECIDED with `map_from_objects` until it is
-        known where the frame is.
-    :param reason: why not.
+    :param status: DECIDED if the robot has a map; with `map_from_objects`, UNDECIDED until the
+        frame is aligned.
+    :param reason: why there is no map.
     :param frame: frame of all positions.
     :param stamp_ns: time for which the positions are predicted.
-    :param objects: in the order of their ids.
+    :param objects: the objects, sorted by id.
     """
 
     _asked = 'the map of objects'
@@ -83,7 +83,7 @@ class ObjectList(Answer):
     objects: tuple[MapObject, ...] = ()
 
     def find(self, name: str) -> MapObject | None:
-        """Return the object that has an id, or had it before; None: it is not there."""
+        """Return the object with the given id or alias, or None if there is none."""
         for each in self.objects:
             if each.id == name or name in each.aliases:
                 return each
@@ -91,11 +91,11 @@ class ObjectList(Answer):
 
 
 class ObjectChangeKind(Enum):
-    """What has happened to an object."""
+    """Type of a change to an object."""
 
     APPEARED = 'appeared'
-    CHANGED = 'changed'  # it has moved, or is taken for something else
-    RENAMED = 'renamed'  # it has the id of `object` now, as two parts of the swarm had named it
+    CHANGED = 'changed'  # moved or reclassified
+    RENAMED = 'renamed'  # now has the id of `object`; two partitions had each named it
     GONE = 'gone'
 
 
@@ -105,7 +105,7 @@ class ObjectChange:
     A change in the map.
 
     :param id: id of the object.
-    :param object: the object as it is now; if it is GONE, as it was before.
+    :param object: current state of the object; for GONE, its last state.
     """
 
     kind: ObjectChangeKind
@@ -115,9 +115,9 @@ class ObjectChange:
 
 class ObjectChanges:
     """
-    Finds what has changed from one map to the next.
+    Detects the changes between successive maps.
 
-    :param moved: how far an object must have moved, m.
+    :param moved: minimum displacement that counts as a change, m.
     """
 
     def __init__(self, moved: float) -> None:
@@ -127,7 +127,7 @@ class ObjectChanges:
         self._told: dict[str, MapObject] = {}
 
     def take(self, found: ObjectList) -> list[ObjectChange]:
-        """Return the changes since the map before; at first, all objects appear."""
+        """Return the changes since the previous map; initially, all objects are APPEARED."""
         changes, heirs = [], set()
         ids = {each.id for each in found.objects}
         for name, old in self._told.items():
@@ -148,7 +148,7 @@ class ObjectChanges:
             elif self._differs(before, each):
                 changes.append(ObjectChange(ObjectChangeKind.CHANGED, each.id, each))
             else:
-                # Else one that moves slowly would never have moved.
+                # Keep the last reported position, or slow movement would never be detected.
                 told[each.id] = before
         self._told = told
         return changes
@@ -160,13 +160,14 @@ class ObjectChanges:
 
 
 class Objects(ClientMethods):
-    """What `SwarmClient` can do with the map of objects (docs/objects.md)."""
+    """`SwarmClient` methods for the object map (docs/objects.md)."""
 
     def __call__(self, *, timeout: float = 3.0) -> PollingFuture[ObjectList]:
         """
-        Read the map of objects as the robot has it now.
+        Read the robot's current object map.
 
-        :param timeout: s; a robot that has just started needs 2 s to hear the others.
+        :param timeout: time to wait, s; a newly started robot needs 2 s to receive the others'
+            data.
         :returns: the `ObjectList`; REFUSED if the robot has no map.
         """
         return self._connection.newest(
@@ -196,7 +197,7 @@ class Objects(ClientMethods):
         Iterate over the objects in the map, and then over each change.
 
         :param moved: how far an object must move to count as changed, m.
-        :raises OverrunError: while iterating, if the program is too slow; read the map again.
+        :raises OverrunError: during iteration, if the program is too slow; read the map again.
         """
         changes = ObjectChanges(moved)
 
@@ -226,7 +227,7 @@ def map_from_message(message: ObjectMap) -> ObjectList:
     """
     Return the map in a message.
 
-    :raises ValueError: a level or status that this version does not know.
+    :raises ValueError: the level or status is unknown to this version.
     """
     if not message.header.frame_id:
         return ObjectList(Status.UNDECIDED, NOT_ALIGNED)

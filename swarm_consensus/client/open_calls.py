@@ -1,9 +1,8 @@
 """
-All calls of a client that are under way, and the timer that serves them.
+The pending calls of a client, and the timer that drives them.
 
-The timer runs only while there are any. Everything happens in one mutually exclusive callback group
-of the client's own, so that awaiting a call from a callback of the user's node cannot block the
-callback that would end it.
+The timer runs only while calls are pending. Everything runs in the client's own mutually exclusive
+callback group, so awaiting a call in a user callback cannot block the callback that completes it.
 """
 
 from __future__ import annotations
@@ -25,9 +24,9 @@ T = TypeVar('T')
 
 class Pause(Call[None]):
     """
-    Nothing but time that passes.
+    A call that only waits for a given time.
 
-    :param seconds: how long.
+    :param seconds: duration of the pause.
     """
 
     def __init__(self, seconds: float) -> None:
@@ -39,27 +38,27 @@ class Pause(Call[None]):
             self.finish(self.unanswered)
 
     def fail(self, error: Exception) -> None:
-        # Whoever waits goes on, and is told by the next call.
+        # Wake the sleeper without an error; its next call reports the failure.
         self.future.cancel()
 
     def is_ready(self) -> bool:
         return True
 
     def send(self, _left: float) -> None:
-        """There is nobody to ask."""
+        """Do nothing; a pause sends no request."""
 
     def unanswered(self) -> None:
         return None
 
     def drop(self) -> None:
-        """Nothing is pending."""
+        """Do nothing; a pause has no pending requests."""
 
 
 class Calls:
     """
-    All calls of a client that are under way.
+    The pending calls of a client.
 
-    :param group: callback group of everything here.
+    :param group: callback group of the timer and all calls.
     """
 
     def __init__(self, node: Node, group: CallbackGroup) -> None:
@@ -68,7 +67,7 @@ class Calls:
         self._open: dict[Call[Any], None] = {}
         self._ticking = False
         self._closed = False
-        # The steady clock: deadlines hold also where simulated time stands still.
+        # Use the steady clock, so that deadlines expire even when simulated time is paused.
         self._timer = node.create_timer(
             TICK_S,
             self._tick,
@@ -78,13 +77,13 @@ class Calls:
         )
 
     def check_open(self) -> None:
-        """Raise ClientClosedError where the client was closed."""
+        """Raise ClientClosedError if the client is closed."""
         if self._closed:
             raise ClientClosedError('the client was closed')
 
     def start(self, call: Call[T]) -> PollingFuture[T]:
         """
-        Make a call.
+        Start a call.
 
         :raises ClientClosedError: the client was closed.
         """
@@ -92,7 +91,7 @@ class Calls:
             self.check_open()
             self._open[call] = None
             if not self._ticking:
-                # Setting the timer costs a wake-up: who asks again and again needs it once.
+                # Resetting the timer costs a wake-up, so do it only once for consecutive calls.
                 self._ticking = True
                 self._timer.reset()
         call.future.node = self._node
@@ -101,18 +100,18 @@ class Calls:
         return call.future
 
     def pause(self, seconds: float) -> PollingFuture[None]:
-        """Return a future that is done after a time, in the group of the client."""
+        """Return a future that completes after a delay, in the client's callback group."""
         return self.start(Pause(seconds))
 
     def _tick(self) -> None:
         with self._lock:
             if self._closed:
-                # An executor may have the timer at hand that is destroyed meanwhile.
+                # An executor may still run a timer that has just been destroyed.
                 return
             calls = tuple(self._open)
             if not calls:
-                # Only from here: an executor that finds a timer cancelled between its wait and
-                # its call never lets anything of the callback group run again.
+                # Cancel the timer only here: if an executor finds it cancelled between the wait and
+                # the call, the callback group is blocked forever.
                 self._timer.cancel()
                 self._ticking = False
         now = time.monotonic()
@@ -122,11 +121,11 @@ class Calls:
     def _ended(self, call: Call[Any]) -> None:
         with self._lock:
             self._open.pop(call, None)
-        # Where the one who waited cancelled, nothing else has dropped it yet.
+        # If the caller cancelled, the pending requests have not been dropped yet.
         call.drop()
 
     def close(self) -> None:
-        """End all calls; each raises ClientClosedError where it is awaited."""
+        """Fail all pending calls with ClientClosedError."""
         with self._lock:
             if self._closed:
                 return
@@ -134,6 +133,6 @@ class Calls:
             calls = tuple(self._open)
         for call in calls:
             call.fail(ClientClosedError('the client was closed before an answer came'))
-            # Who closes the client need not await it; else rclpy complains of that.
+            # Retrieve the exception so rclpy does not log it; the call may never be awaited.
             call.future.exception()
         self._node.destroy_timer(self._timer)

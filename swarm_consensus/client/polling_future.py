@@ -1,11 +1,11 @@
 """
-A future that a user's coroutine can await in any executor of rclpy without using up a core.
+A future that a user's coroutine can await in any rclpy executor without busy-waiting.
 
 Executors that park coroutines (`nodes/parking.py`, rclpy from Jazzy 7.1.9 and Kilted 9.1.4) resume
 one when its future is done. Older ones poll: SingleThreadedExecutor and MultiThreadedExecutor
-resume every waiting coroutine after each event, and sleep in between; EventsExecutor resumes them
-again and again without a pause. There, one of the waiting coroutines sleeps for a moment in each
-round, and the executor with it.
+resume every waiting coroutine after each event and sleep in between; EventsExecutor resumes them in
+a busy loop. In that case, one waiting coroutine sleeps briefly in each round, which pauses the
+executor.
 """
 
 from __future__ import annotations
@@ -21,27 +21,27 @@ from rclpy.task import Future
 
 T = TypeVar('T')
 
-# Longest sleep in one round; other work of the executor is delayed by as much.
+# Maximum sleep per round; it delays the executor's other work by the same amount.
 REST_MAX_S = 1e-3
-# A sleep is at most this share of the time that the coroutine has waited already.
+# Maximum sleep as a fraction of the time that the coroutine has already waited.
 REST_SHARE = 1 / 8
-# Where more time passes between two waiting coroutines, the executor has other work, or sleeps.
+# A longer gap between two waiting coroutines means the executor is busy or sleeping.
 ELSEWHERE_S = 150e-6
-# A coroutine that has not slept for so long no longer waits; another one takes its turn.
+# If the sleeping coroutine has not run for this long, another one takes over.
 GONE_S = 0.05
 
 
 def rest(stirred: threading.Event, seconds: float) -> None:
-    """Sleep for so long at most, or until the event is set."""
+    """Sleep until the event is set or the time has passed."""
     stirred.wait(seconds)
     stirred.clear()
 
 
 class _Turns(threading.local):
     """
-    Decides which of the coroutines that wait in one thread sleeps.
+    Selects which of a thread's waiting coroutines sleeps.
 
-    Only one does: if each slept, the sleeps would add up.
+    Only one sleeps; otherwise the delays would add up.
     """
 
     def __init__(self) -> None:
@@ -53,9 +53,9 @@ class _Turns(threading.local):
 
     def turn(self, who: object, since_s: float) -> None:
         """
-        Sleep if it is the turn of this coroutine and the thread has done nothing else meanwhile.
+        Sleep if it is this coroutine's turn and the thread has done no other work since.
 
-        :param since_s: when the coroutine began to wait, by time.monotonic().
+        :param since_s: time.monotonic() when the coroutine started waiting.
         """
         now_s = time.monotonic()
         if now_s - self._left_s > ELSEWHERE_S:
@@ -77,12 +77,12 @@ class _Turns(threading.local):
 _turns = _Turns()
 
 
-# Future is a generic class only from Kilted on.
+# Future is generic only in Kilted and later.
 class PollingFuture(Future, Generic[T]):
     """
-    A future to await in coroutines of any executor of rclpy; it may be set from any thread.
+    A future that can be awaited in any rclpy executor and set from any thread.
 
-    :param node: whose executor runs the coroutines that await it.
+    :param node: node whose executor runs the awaiting coroutines.
     """
 
     def __init__(self, node: Node | None = None) -> None:
@@ -90,17 +90,17 @@ class PollingFuture(Future, Generic[T]):
         self.node = node
 
     def result(self) -> T:
-        """Return the result, or raise what went wrong."""
+        """Return the result, or raise the stored exception."""
         result: T = super().result()
         return result
 
     def cancel(self) -> None:
-        """Give it up; where it has failed already, rclpy does not complain that nobody asked."""
+        """Cancel the future, and retrieve any exception so that rclpy does not log it."""
         super().cancel()
         self.exception()
 
     def __await__(self) -> Generator[Any, None, T]:
-        """Wait until it is done; returns its result."""
+        """Wait until the future is done and return its result."""
         if not (self.done() or self.cancelled()):
             # An executor that parks coroutines resumes this one when the future is done.
             yield self
@@ -121,7 +121,7 @@ class PollingFuture(Future, Generic[T]):
             _turns.leave(who)
 
     def _hurried(self) -> bool:
-        """Return whether the executor resumes waiting coroutines without a pause."""
+        """Return whether the executor resumes waiting coroutines in a busy loop."""
         executor = None if self.node is None else self.node.executor
-        # Those that are written in Python are of this class; EventsExecutor only looks like it.
+        # The Python executors subclass Executor; EventsExecutor only mimics its interface.
         return executor is not None and not isinstance(executor, Executor)

@@ -56,7 +56,7 @@ _WIDTH = 116
 
 
 def reference() -> str:
-    """Return the page."""
+    """Return the reference page as Markdown."""
     parts = ['# Reference of the Python client\n', f'{_wrapped(HEAD)}\n']
     for title, owner, group in GROUPS:
         parts.append(f'## {title}\n')
@@ -101,7 +101,7 @@ def _value(default: object) -> str:
 
 
 def _described(subject: Any) -> Iterator[str]:
-    """Give the paragraphs of a docstring, its fields as a list."""
+    """Yield the paragraphs of a docstring, then its fields as a list."""
     text = inspect.getdoc(subject) or ''
     first = _FIELD.search(text)
     prose, fields = (text, '') if first is None else (text[: first.start()], text[first.start() :])

@@ -1,4 +1,4 @@
-"""All methods of a client, put together on one connection to a robot."""
+"""All client methods, combined on one connection to a robot."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ class RobotClient(
     DecisionMethods, AdministrationMethods, KeyValueMethods, MissionMethods, ModelMethods, Features
 ):
     """
-    What `SwarmClient` is, and what works for `AsyncioSwarmClient` in its thread.
+    Implementation of `SwarmClient`, which `AsyncioSwarmClient` also runs in its thread.
 
-    :ivar namespace: of the robot; of several, of the one that is asked now.
+    :ivar namespace: namespace of the robot currently in use.
     """
 
     node: Node
@@ -43,7 +43,7 @@ class RobotClient(
             node, robot=robot, namespace=namespace, discovery_timeout=discovery_timeout
         )
         super().__init__(connection)
-        # Made now, so that the robot is being found before anything is asked.
+        # Create these now, so that discovery starts before the first request.
         connection.clients(Propose, 'propose')
         connection.clients(Read, 'read')
         self.node = node
@@ -57,11 +57,11 @@ class RobotClient(
         """
         Wait for the robot's services.
 
-        :param timeout: s; None: the discovery timeout of the client.
-        :returns: this client; RobotNotFoundError where the robot is not there.
+        :param timeout: timeout in seconds; None uses the client's discovery timeout.
+        :returns: this client; `RobotNotFoundError` is raised if the robot is not found.
         """
         return self._connection.find(self, timeout)
 
     def close(self) -> None:
-        """End what is under way and destroy the entities; harmless when repeated."""
+        """Abort pending calls and destroy the entities; idempotent."""
         self._connection.close()

@@ -1,4 +1,4 @@
-"""The topics of the robot that a client asks, also after another one has taken its place."""
+"""Subscriptions to the current robot's topics, which follow a failover."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed',
 
 @contextmanager
 def errors_to(failed: Callable[[Exception], object]) -> Iterator[None]:
-    """Subscriptions made in this block pass errors of their callbacks to a function."""
+    """Pass callback errors of the subscriptions created in this block to `failed`."""
     token = _failed.set(failed)
     try:
         yield
@@ -36,7 +36,7 @@ def guarded(callback: Callable[..., object]) -> Callable[..., object]:
     if failed is None:
         return callback
 
-    # rclpy chooses the arguments by the signature.
+    # rclpy inspects the signature to choose the arguments.
     @wraps(callback)
     def receive(*arguments: Any) -> None:
         try:
@@ -51,7 +51,7 @@ class RobotTopics:
     """
     Subscribes to topics of robots.
 
-    :param prefixes: of the names of topics, one a robot.
+    :param prefixes: topic name prefixes, one per robot.
     """
 
     def __init__(self, node: Node, robots: Robots, prefixes: Sequence[str]) -> None:
@@ -72,15 +72,15 @@ class RobotTopics:
         moved: Callable[[], object] | None = None,
     ) -> Callable[[], None]:
         """
-        Subscribe to a topic of the robot that is asked; returns what ends that.
+        Subscribe to a topic of the current robot; return an unsubscribe function.
 
-        Where another robot takes its place, its past messages are told as well, for the callback to
-        find what it has missed.
+        After a failover, the new robot's past messages are delivered too, so the callback can catch
+        up.
 
-        :param past: also to what it has published before.
-        :param latched: False: robots keep nothing of this topic for who comes late; whoever asks
-            for that hears nothing at all.
-        :param moved: called when another robot takes its place, before its first message.
+        :param past: also receive messages published before the subscription.
+        :param latched: False if robots keep no history on this topic; a subscription that requested
+            history would receive nothing.
+        :param moved: called after a failover, before the new robot's first message.
         """
         callback = guarded(callback)
 
@@ -89,7 +89,7 @@ class RobotTopics:
             return self.subscribe_at(place, kind, name, callback, group, depth=depth, past=past)
 
         held = [begin(past and latched)]
-        # It may be ended in `moved`, or by another thread meanwhile: then nothing is held.
+        # `moved` or another thread may unsubscribe during a move, which empties `held`.
         lock = threading.RLock()
 
         def move() -> None:
@@ -123,9 +123,9 @@ class RobotTopics:
         past: bool,
     ) -> Subscription:
         """
-        Subscribe to a topic of one robot, whoever is asked.
+        Subscribe to a topic of one specific robot, regardless of failover.
 
-        :param place: of the robot among those that may be asked.
+        :param place: index of the robot in the client's list.
         :param past: as for `subscribe`.
         """
         durability = DurabilityPolicy.TRANSIENT_LOCAL if past else DurabilityPolicy.VOLATILE

@@ -23,34 +23,35 @@ from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.srv import SharedChange, SharedRead
 
-# As far as consensus_node lets a slow subscriber lag by default.
+# Matches the default backlog that consensus_node keeps for a slow subscriber.
 EVENTS_DEPTH = 1000
 
 
 class SharedState(ClientMethods):
     """
-    What `SwarmClient` can do with the shared state: registers, sets and counters under keys.
+    `SwarmClient` methods for the shared state: registers, sets and counters by key.
 
-    Every change is answered when it is durable at the robot that was asked, whoever else is in
-    reach; the others learn of it at once, or when they are met again. Concurrent changes are joined
-    by the rules of each type (docs/fused.md), equally everywhere. A key may hold one of each type.
+    A change is acknowledged once it is durable on the queried robot, regardless of connectivity;
+    the other robots receive it immediately or when they reconnect. Concurrent changes are merged by
+    each type's rules (docs/fused.md), with the same result everywhere. A key can hold one value of
+    each type.
 
-    Each change is made once, however often it is sent; one that ended UNKNOWN may be made sure of
-    by repeating it with the same request id.
+    Each change is applied once, however often it is sent; after UNKNOWN, retry it with the same
+    request id.
     """
 
-    # -- changing -----------------------------------------------------------------------------
+    # -- changes -----------------------------------------------------------------------------------
 
     def put(
         self, key: str, value: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """
-        Set a register; of concurrent writes the last one counts.
+        Set a last-writer-wins register.
 
-        :param value: bytes, or a text, which is stored as UTF-8.
-        :param timeout: s; afterwards the status is UNKNOWN.
-        :param request_id: a change is made once for each id, however often it is sent; empty: a new
-            id.
+        :param value: bytes, or a string, which is stored as UTF-8.
+        :param timeout: seconds until the status becomes UNKNOWN.
+        :param request_id: a change is applied once per id, however often it is sent; empty
+            generates a new id.
         :returns: the `SharedOutcome`.
         :raises ValueError: the key contains a NUL character.
         """
@@ -65,19 +66,19 @@ class SharedState(ClientMethods):
     def add(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
-        """Put an element into an add-wins set; see `put`."""
+        """Add an element to an add-wins set; see `put`."""
         return self._change(SharedChange.Request.ADD, key, element, 0, timeout, request_id)
 
     def discard(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
-        """Take an element out of an add-wins set; an addition that is concurrent stays."""
+        """Remove an element from an add-wins set; a concurrent addition wins."""
         return self._change(SharedChange.Request.DISCARD, key, element, 0, timeout, request_id)
 
     def grow(
         self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
-        """Put an element into a grow-only set; see `put`."""
+        """Add an element to a grow-only set; see `put`."""
         return self._change(SharedChange.Request.GROW, key, element, 0, timeout, request_id)
 
     def increment(
@@ -86,7 +87,7 @@ class SharedState(ClientMethods):
         """
         Add to a counter; the amount may be negative. See `put`.
 
-        :param request_id: the increment counts once for each id, also if it is repeated at another
+        :param request_id: the increment is applied once per id, even if it is retried on another
             robot.
         """
         return self._change(SharedChange.Request.INCREMENT, key, b'', amount, timeout, request_id)
@@ -95,8 +96,7 @@ class SharedState(ClientMethods):
         self, key: str, *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[SharedOutcome]:
         """
-        Remove a key, or all keys below a prefix that ends with '/', as far as this robot knows
-        them.
+        Remove a key, or all keys known to this robot under a prefix that ends with '/'.
         """
         return self._change(SharedChange.Request.REMOVE, key, b'', 0, timeout, request_id)
 
@@ -124,7 +124,7 @@ class SharedState(ClientMethods):
                 Status.UNKNOWN, f'{why}; it may yet be done', False
             ),
             timeout=timeout,
-            # Of all but counters, a robot remembers only the request ids that it was given itself.
+            # No failover: except for counters, request ids are deduplicated only per robot.
             anywhere=False,
         )
 
@@ -132,7 +132,7 @@ class SharedState(ClientMethods):
 
     def get(self, key: str, *, timeout: float = 2.0) -> PollingFuture[SharedReading]:
         """
-        Read what the robot knows under a key.
+        Read a key from the robot's local state.
 
         :returns: the `SharedReading`; its properties give the values by type.
         :raises ValueError: the key is empty or contains a NUL character.
@@ -145,10 +145,10 @@ class SharedState(ClientMethods):
         self, prefix: str = '', *, after: str = '', count_max: int = 1000, timeout: float = 2.0
     ) -> PollingFuture[SharedReading]:
         """
-        Read the keys that begin with `prefix`, in their order, as this robot knows them.
+        Read the keys that start with `prefix`, in order, from the robot's local state.
 
-        :param after: only keys above this one: the last of the page before.
-        :param count_max: most keys in a page; a page also ends at 1 MB of values.
+        :param after: exclusive lower bound, normally the last key of the previous page.
+        :param count_max: maximum number of keys per page; a page is also limited to 1 MB of values.
         """
         return self._read(
             SharedRead.Request(prefix=carried(prefix), after=carried(after), count_max=count_max),
@@ -169,10 +169,10 @@ class SharedState(ClientMethods):
 
     def on_change(self, prefix: str, callback: Callable[[SharedEvent], object]) -> Watch:
         """
-        Call a function with the new content of a key after each change that the robot learns of.
+        Call a function with a key's new content after each change that the robot receives.
 
-        Changes of one key that come close together give one event. Use `list` for the content
-        before the first event, and after missed events (`SharedEvent.missed`).
+        Rapid changes to one key are coalesced into one event. Use `list` to get the initial
+        content, and again after missed events (`SharedEvent.missed`).
 
         :param callback: plain function; runs in the default callback group of the node.
         :returns: the subscription; `close()` ends it.
@@ -181,9 +181,9 @@ class SharedState(ClientMethods):
 
     def changes(self, prefix: str = '') -> Stream[SharedEvent]:
         """
-        Iterate over changes as the robot learns of them; see `on_change`.
+        Iterate over changes as the robot receives them; see `on_change`.
 
-        :raises OverrunError: while iterating, if the program is too slow; list the keys again.
+        :raises OverrunError: during iteration, if the program is too slow; list the keys again.
         """
         return self._connection.stream(lambda push, group: self._watch(push, group, prefix))
 

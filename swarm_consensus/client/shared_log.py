@@ -1,4 +1,4 @@
-"""Streams of the whole swarm, as `swarm.log.shared(robots)`; for either client."""
+"""Swarm-wide streams, as `swarm.log.shared(robots)`; works with either client."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.stream_convert import channel_of
 from swarm_consensus.protocols.event_log.records import Page, Reason, Record
 
-# So often a reader that waits asks whether the stream has grown.
+# Interval at which a waiting reader polls for new records.
 POLL_S = 0.1
-# The robots take 100 characters, and the epoch stands in front.
+# Robots accept 100 characters, including the epoch prefix.
 _PRODUCER = re.compile(r'[^/]{0,90}')
 
 
 class SharedLog:
     """
-    Streams that have one order for the whole swarm, and go on when the robot that writes is lost.
+    Streams that have a single swarm-wide order and survive the loss of their leader.
 
-    Its methods are those of `swarm.log`. Each takes a majority of the swarm.
+    The methods match those of `swarm.log`. Each requires a majority of the swarm.
     """
 
     def __init__(self, log: Log, keys: Any, loop: Loop, robots: Sequence[str]) -> None:
@@ -62,7 +62,7 @@ class SharedLog:
         """
         Return a consumer; see `swarm.log.consume`.
 
-        Of the programs that consume under one name, one reads, and the others stand by.
+        Among the programs that use the same name, one reads and the others are on standby.
         """
         stream, name = carried(stream), carried(name)
         return Consumer(
@@ -80,10 +80,10 @@ class SharedLog:
         timeout: float = 30.0,
     ) -> AppendedRecords:
         """
-        Write a record, or several together; see `swarm.log.append`.
+        Append one record or a batch; see `swarm.log.append`.
 
-        :param timeout: s; afterwards no robot is tried again, and the status is UNKNOWN.
-        :raises ValueError: the name of the producer has a '/', or more than 90 characters.
+        :param timeout: seconds until retries stop and the status becomes UNKNOWN.
+        :raises ValueError: the producer name contains a '/' or exceeds 90 characters.
         """
         parts = list(data) if isinstance(data, list | tuple) else [data]
         records = list(zip(parts, keys_of(key, len(parts)) or [''] * len(parts), strict=True))
@@ -116,7 +116,7 @@ class SharedLog:
         """
         Read a page of a stream; see `swarm.log.read`.
 
-        :param timeout: s, for which robots are asked again; afterwards the status is UNKNOWN.
+        :param timeout: seconds until retries stop and the status becomes UNKNOWN.
         """
         waiting, deadline = Deadline(wait), Deadline(wait + timeout)
         while True:
@@ -154,7 +154,7 @@ class SharedLog:
     async def _raw(
         self, stream: str, *, offset: int | None = None, since: float | None = None
     ) -> Page:
-        """Read a page with all that MCAP files hold of its records; see `EventLog._raw`."""
+        """Read a page with all the record data that an MCAP file stores; see `EventLog._raw`."""
         page = (await self.read(stream, offset=offset, since=since)).raise_for_status()
         kinds = {(x.topic, x.encoding, x.type) for x in page.records}
         channels = {kind: channel_of(*kind) for kind in kinds}
@@ -175,7 +175,7 @@ class SharedLog:
 
 
 class _OneSource:
-    """Shared streams as a consumer reads those of a robot."""
+    """Adapter that lets a consumer read shared streams like those of one robot."""
 
     def __init__(self, shared: SharedLog) -> None:
         self.read = shared.read

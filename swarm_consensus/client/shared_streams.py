@@ -1,10 +1,10 @@
 """
-Writes and reads one stream of the whole swarm, whichever robot leads it (`log_epochs.py`).
+Reads and writes one shared stream across leader changes (`log_epochs.py`).
 
-An append goes into the stream of the leader, and then the epoch grows over it. If the leader gives
-no answer, the next robot gets the records, and a new epoch begins with them. Each record has its
-epoch, producer and number in front of its key. So readers pass over what else the robot has
-written, and a producer finds out what a former leader has of an append that was not answered.
+An append is written to the leader's stream, and then the epoch is extended to cover it. If the
+leader does not respond, the records go to the next robot and start a new epoch. Each record's key
+is prefixed with its epoch, producer and number. This lets readers skip the robot's other records,
+and lets a producer find out how much of an unacknowledged append a former leader stored.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SCAN_COUNT = 10_000
 
 
 class Log(log_consumers.Log, Protocol):
-    """What a shared stream needs of the event log of a robot."""
+    """The event log methods that a shared stream needs."""
 
     def of(self, robot: str) -> Log: ...
     def append(
@@ -38,9 +38,9 @@ class Log(log_consumers.Log, Protocol):
 
 class SharedStream:
     """
-    One stream of the swarm. Its calls raise NoAnswerError where no robot gives what they need.
+    One shared stream. Calls raise NoAnswerError if no robot can serve them.
 
-    :param robots: that may lead it, or hold its copies.
+    :param robots: robots that may lead the stream or hold copies of it.
     """
 
     def __init__(self, log: Log, epochs: Epochs, name: str, robots: Sequence[str]) -> None:
@@ -52,7 +52,7 @@ class SharedStream:
         self._exists = False
 
     async def refusal(self) -> str:
-        """Return why the robots have no such stream; '': they have, or none answers."""
+        """Return why the stream does not exist; '' if it exists or no robot responds."""
         for robot in () if self._exists else self.robots:
             try:
                 page = await self._log.of(robot).read(self._name, count_max=1)
@@ -64,14 +64,14 @@ class SharedStream:
         return ''
 
     def successor(self, robot: str) -> str:
-        """Return who is to lead in place of a robot; the first one after nobody."""
+        """Return the next leader after a robot, or the first candidate for ''."""
         place = self.robots.index(robot) if robot in self.robots else -1
         return self.robots[(place + 1) % len(self.robots)]
 
     async def write(
         self, epoch: Epoch, producer: str, number: int, records: Sequence[tuple[Any, str]]
     ) -> AppendedRecords:
-        """Write records, each with its key, at the leader; they do not count yet."""
+        """Write (data, key) records to the leader, without committing them."""
         keys = [
             f'{epoch.token}/{producer}/{number + place}/{key}'
             for place, (_, key) in enumerate(records)
@@ -88,7 +88,7 @@ class SharedStream:
             return AppendedRecords(Status.UNKNOWN, str(error))
 
     async def page(self, head: Epoch, offset: int, count_max: int) -> LogPage:
-        """Return what follows an offset below the end, with the keys as `write` has made them."""
+        """Return the page at an offset before the end, with keys as `write` prefixed them."""
         epoch = await self.epochs.at(offset, head)
         shift, end = epoch.shift, epoch.end
         page = await self._read(epoch, offset + shift, None, min(count_max, end - offset))
@@ -106,7 +106,7 @@ class SharedStream:
         return LogPage(Status.DECIDED, '', tuple(records), following, head.end, tuple(missing))
 
     async def find(self, head: Epoch, since: float) -> int:
-        """Return the offset of the first record that was written at a time or later."""
+        """Return the offset of the first record written at or after `since`."""
         found = head.end
         while found:
             epoch = await self.epochs.at(found - 1, head)
@@ -120,7 +120,7 @@ class SharedStream:
     async def _read(
         self, epoch: Epoch, offset: int | None, since: float | None, count_max: int
     ) -> LogPage:
-        """Return a page of the stream of a leader, from a robot that has enough of it."""
+        """Return a page of a leader's stream from a robot whose copy is complete enough."""
         sources = self._sources.get(epoch.robot)
         if sources is None:
             sources = Sources(self._log, self._name, epoch.robot, self.robots)
@@ -136,18 +136,18 @@ class SharedStream:
 
 
 def as_written(record: LogRecord) -> LogRecord:
-    """Return a record of `SharedStream.page` with the key that its producer gave it."""
+    """Strip the internal key prefix from a record of `SharedStream.page`."""
     return replace(record, key=record.key.split('/', 3)[3])
 
 
 class SharedAppend:
     """
-    One append, until its records count.
+    One append to a shared stream, retried until its records are committed.
 
-    :param producer: without a '/'.
-    :param number: of the first record.
-    :param records: each with its key.
-    :param lasting: the producer may have written in another program.
+    :param producer: producer name, without a '/'.
+    :param number: number of the first record.
+    :param records: (data, key) pairs.
+    :param lasting: whether another program may have written under this producer name.
     """
 
     def __init__(
@@ -165,18 +165,18 @@ class SharedAppend:
         self._records = records
         self._lasting = lasting
         self._progress: Progress | None = None
-        # Who is to lead a new epoch, by the token of the one that it ends.
+        # Leader of the next epoch, by the token of the epoch that it replaces.
         self._successors = {Epoch().token: stream.successor('')}
         self._refused: set[str] = set()
         self._may_be_written = False
-        # By robot; '' is the swarm.
+        # Failure reasons by robot; '' stands for the swarm.
         self._reasons: dict[str, str] = {}
         self._offset = -1
 
     async def run(self, loop: Loop, timeout: float) -> AppendedRecords:
-        """Try until the records count, all robots refuse them, or the time is over."""
+        """Retry until the records are committed, all robots reject them, or time runs out."""
         deadline = Deadline(timeout)
-        # A robot that is gone may take all of the time, and the next one is tried all the same.
+        # Try every robot, even if an unreachable one uses up the whole timeout.
         attempts_min = len(self._stream.robots)
         while True:
             attempts_min -= 1
@@ -194,7 +194,7 @@ class SharedAppend:
     async def _attempt(self, loop: Loop) -> AppendedRecords | None:
         head, version = await self._epochs.head()
         successor = self._successors.get(head.token, '')
-        # The leader knows a repetition in its own epoch, but not in those before.
+        # The leader detects duplicates within its own epoch, but not from earlier ones.
         progress = await self._catch_up(head, head.end if successor else head.first)
         there = min(max(progress.next - self._number, 0), len(self._records))
         if there == len(self._records):
@@ -216,12 +216,12 @@ class SharedAppend:
             or first < (epoch.end if is_new else epoch.first)
             or not (is_new or answer.repeated == len(left))
         ):
-            # They are in several places, or the robot has a new disk. The next epoch sorts it out.
+            # The records are scattered or the robot has a new disk; a new epoch resolves this.
             self._successors[head.token] = epoch.robot
             return None
         if not await self._commit(head, version, replace(epoch, end=first + len(left))):
             if head.number:
-                # If it has grown, its leader works after all.
+                # If the epoch has grown, its leader is still working.
                 self._successors.pop(head.token, None)
             return None
         if self._lasting:
@@ -231,7 +231,7 @@ class SharedAppend:
         return AppendedRecords(Status.DECIDED, '', offset, there + answer.repeated)
 
     async def _commit(self, head: Epoch, version: int, grown: Epoch) -> bool:
-        """Let an epoch cover the records; False: it has ended, or another one has begun."""
+        """Extend the epoch over the records; return False if another epoch has replaced it."""
         while head.token != grown.token or head.end < grown.end:
             if await self._epochs.replace(head, version, grown):
                 break
@@ -241,11 +241,11 @@ class SharedAppend:
         return True
 
     async def _catch_up(self, head: Epoch, end: int) -> Progress:
-        """Return how far the producer has come in the records before an offset."""
+        """Return the producer's progress in the records before offset `end`."""
         if self._progress is None and self._lasting:
             self._progress = await self._epochs.progress(self._producer)
             if self._progress is None:
-                # So that it knows where to look if it dies in its first append.
+                # Store a start position, in case the producer dies during its first append.
                 await self._epochs.note(self._producer, Progress(0, head.end))
         self._progress = self._progress or Progress(0, head.end)
         while self._progress.seen < end:
@@ -263,7 +263,7 @@ class SharedAppend:
     async def _failed(
         self, loop: Loop, head: Epoch, robot: str, answer: AppendedRecords
     ) -> AppendedRecords | None:
-        """Have the next robot tried; returns the refusal once each has refused."""
+        """Fail over to the next robot; return the refusal once all robots have refused."""
         self._reasons[robot] = f'{robot}: {answer.reason}'
         successor = self._successors[head.token] = self._stream.successor(robot)
         if answer.status is not Status.REFUSED:

@@ -1,4 +1,4 @@
-"""What the client hands out of the shared state: frozen values."""
+"""Immutable result types of the shared state client."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from swarm_consensus.srv import SharedChange, SharedRead
 @value
 class SharedOutcome(Outcome):
     """
-    The result of a change of the shared state.
+    The result of a change to the shared state.
 
-    :param status: DECIDED if it is durable at the robot that was asked.
-    :param found: False: there was nothing to remove.
+    :param status: DECIDED if the change is durable on the queried robot.
+    :param found: False if there was nothing to remove.
     """
 
     _asked = 'the shared state'
@@ -31,7 +31,7 @@ class SharedOutcome(Outcome):
 
 def outcome_from(response: SharedChange.Response) -> SharedOutcome:
     """
-    Return what the `SharedChange` service answered.
+    Convert a `SharedChange` response to a `SharedOutcome`.
 
     :raises ValueError: a status that this version does not know.
     """
@@ -39,7 +39,7 @@ def outcome_from(response: SharedChange.Response) -> SharedOutcome:
 
 
 class _Items:
-    """What stands under keys, by type."""
+    """Mixin with accessors for the items of each type."""
 
     __slots__ = ()
 
@@ -50,7 +50,7 @@ class _Items:
 
     @property
     def value(self) -> bytes | None:
-        """Return the value of the last-writer-wins register; None: there is none."""
+        """Return the value of the last-writer-wins register, or None if there is none."""
         item = self._of(Kind.REGISTER)
         return None if item is None else item.values[0]
 
@@ -72,7 +72,7 @@ class _Items:
 
     @property
     def count(self) -> int:
-        """Return the value of the counter; 0 where there is none."""
+        """Return the value of the counter, or 0 if there is none."""
         item = self._of(Kind.COUNTER)
         return 0 if item is None else item.count
 
@@ -83,8 +83,8 @@ class SharedReading(_Items, Answer):
     The result of a read of the shared state; the properties give the values of the first key.
 
     :param status: DECIDED if the read was served.
-    :param items: by key and type.
-    :param more: there are more keys, after the last of these.
+    :param items: the items, ordered by key and type.
+    :param more: whether more keys follow the last item.
     """
 
     _asked = 'the shared state'
@@ -97,7 +97,7 @@ class SharedReading(_Items, Answer):
 
 def reading_from(response: SharedRead.Response) -> SharedReading:
     """
-    Return what the `SharedRead` service answered.
+    Convert a `SharedRead` response to a `SharedReading`.
 
     :raises ValueError: a status or kind that this version does not know.
     """
@@ -111,8 +111,9 @@ class SharedEvent(_Items):
     """
     The content of a key after a change.
 
-    :param items: one item for each type; (): the key is gone.
-    :param missed: events before this one are missing: read the keys again. `key` is empty then.
+    :param items: one item per type; () if the key was removed.
+    :param missed: whether earlier events were missed; if so, `key` is empty and the keys must be
+        reread.
     """
 
     key: str
@@ -126,9 +127,9 @@ def _items(messages: Iterable[object]) -> tuple[Item, ...]:
 
 class SharedEventFilter:
     """
-    Passes on the changes that a watch wants, and says where DDS has dropped some.
+    Forwards the changes that match a watch, and reports gaps where DDS dropped some.
 
-    :param prefix: of the keys; empty: every key.
+    :param prefix: prefix of the keys; empty for all keys.
     """
 
     def __init__(self, prefix: str) -> None:
@@ -136,19 +137,19 @@ class SharedEventFilter:
         self._sequence = 0
 
     def moved(self) -> SharedEvent:
-        """Return what to pass on where another robot tells the changes from now on."""
+        """Return the `missed` event to forward after a failover."""
         self._sequence = 0
         return SharedEvent('', missed=True)
 
     def take(self, message: SharedEventMessage) -> list[SharedEvent]:
         """
-        Return what to pass on of the next message.
+        Return the events to forward for the next message.
 
-        :raises ValueError: a kind that this version does not know.
+        :raises ValueError: the kind is unknown to this version.
         """
         expected, self._sequence = self._sequence + 1, message.sequence
         events = []
-        # 1 again: the robot was restarted, and nobody knows what it did not tell.
+        # A reset to 1 is also a gap: the robot restarted and may have missed events.
         if self._sequence != expected and expected > 1:
             events.append(SharedEvent('', missed=True))
         if message.key.startswith(self._prefix):

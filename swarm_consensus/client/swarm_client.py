@@ -12,17 +12,18 @@ from swarm_consensus.client.robot_client import RobotClient
 
 class SwarmClient(RobotClient):
     """
-    The swarm, as one robot's consensus_node gives access to it.
+    Client that accesses the swarm through one robot's consensus_node.
 
-    Methods return rclpy futures of what their docstring names: await them in coroutines that the
-    node's executor runs, which take no core while they wait, or spin until they are done. They may
-    be called from any thread.
+    Methods return rclpy futures of the documented result. Await them in coroutines run by the
+    node's executor, which uses no CPU while waiting, or spin until they are done. Methods can be
+    called from any thread.
 
-    :param node: whose entities are used; it must be spinning for anything to happen.
-    :param robot: name of the robot to talk to; its namespace is taken to be that name. Of several
-        names the first robot that is there is asked, and when it is gone the next one.
-    :param namespace: its namespace where that is another. Neither given: the node's own.
-    :param discovery_timeout: how long a call looks for the robot before it is not there, s.
+    :param node: node that owns the client's entities; it must be spinning.
+    :param robot: name of the robot to connect to, also used as its namespace. With several names,
+        the client uses the first available robot and fails over to the next.
+    :param namespace: the robot's namespace, if it differs from its name. If neither is given, the
+        node's namespace is used.
+    :param discovery_timeout: time that a call waits for the robot to be found, s.
     :raises ValueError: both robot and namespace are given.
     """
 
@@ -35,13 +36,13 @@ class SwarmClient(RobotClient):
         **options: Any,
     ) -> AsyncioSwarmClient:
         """
-        Return a client for an asyncio program, to be used by `async with`.
+        Return a client for an asyncio program, for use with `async with`.
 
-        :param robot: name of the robot to talk to; its namespace is taken to be that name. Of
-            several names the first robot that is there is asked, and when it is gone the next one;
-            iterators go on there and miss nothing that the log has.
-        :param namespace: its namespace where that is another.
+        :param robot: name of the robot to connect to, also used as its namespace. With several
+            names, the client uses the first available robot and fails over to the next; iterators
+            continue without missing anything in the log.
+        :param namespace: the robot's namespace, if it differs from its name.
         :param timeout: how long to look for the robot, s.
-        :param options: further ones of `AsyncioSwarmClient`.
+        :param options: additional arguments for `AsyncioSwarmClient`.
         """
         return AsyncioSwarmClient(robot, namespace=namespace, discovery_timeout=timeout, **options)

@@ -1,8 +1,8 @@
 """
-The worker of a robot: carries out the tasks that the swarm gives to it, by a coroutine of the user.
+Task worker: runs a user's coroutine for each task that the swarm assigns to the robot.
 
-It says where the robot is, begins on GO, stops on STOP and where no GO comes any more, and reports
-how each task ended (docs/tasks.md).
+It reports the robot's position, starts on GO, stops on STOP or when GO is no longer renewed, and
+reports each task's outcome (docs/tasks.md).
 """
 
 from __future__ import annotations
@@ -23,31 +23,31 @@ from swarm_consensus.protocols.tasks import REASON_CHARACTERS_MAX, ReportKind
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ReportTask
 
-# How often the robot says where it is.
+# Interval for reporting the robot's position.
 TELL_PERIOD_S = 1.0
-# Time to stop before another robot may have the task, until the robot has said how long it takes;
-# less where a GO holds only shortly.
+# Default time to stop before another robot may take the task, used until the robot reports its own;
+# reduced if a GO is valid only briefly.
 STOP_S = 1.0
 STOP_SHARE = 1 / 4
-# The robot may be restarted with another time.
+# Query the stop time periodically, since a restart may change it.
 LEARN_PERIOD_S = 60.0
-# Pause before the robot is asked or told again what it did not answer or take.
+# Delay before retrying a request that the robot did not answer or accept.
 REPORT_PERIOD_S = 0.5
-# After the last word, which has to leave before the client may be closed.
+# Time allowed for the last message to be sent before the client may be closed.
 LAST_WORD_S = 0.1
-# Awards whose end is remembered: orders may come late, and a robot that has just booted asks again.
+# Number of ended awards to remember: orders may arrive late, and a rebooted robot asks again.
 ENDED_MAX = 100
 
 
 @value
 class AssignedTask:
     """
-    A task that this robot has to carry out; the fields are those of msg/Task.msg.
+    A task assigned to this robot; the fields match msg/Task.msg.
 
-    Its times count from when the robot was told to begin.
+    Its times are relative to the start order.
 
-    :param award: number of the award by which the robot has it.
-    :param data: as given to `tasks.add`.
+    :param award: number of the award that assigned the task to this robot.
+    :param data: the data passed to `tasks.add`.
     """
 
     task: str
@@ -71,10 +71,10 @@ class AssignedTask:
 @value
 class TaskEnd:
     """
-    How a task has ended; a handler of `tasks.serve` may return it.
+    Outcome of a task, which a `tasks.serve` handler may return.
 
-    :param kind: `DONE`, also if the handler was told to stop too late; `FAILED`; or `STOPPED`:
-        another robot may do the task, and it does not count as a failure.
+    :param kind: `DONE`, even if a stop order arrived too late; `FAILED`; or `STOPPED`, which lets
+        another robot take the task and does not count as a failure.
     :param reason: recorded with the task.
     """
 
@@ -87,26 +87,26 @@ Handler = Callable[[AssignedTask], Coroutine[Any, Any, object]]
 
 @value
 class ReportAnswer:
-    """Whether a robot has taken a report of how a task ended, and why not."""
+    """Whether the robot accepted a task report, and the reason if not."""
 
     taken: bool
     reason: str
 
 
 class WorkerCalls(Protocol):
-    """What the worker needs of a client."""
+    """The client methods that the worker needs."""
 
     def _orders(self) -> Stream[TaskOrder]:
-        """Iterate over what the robot is told to do."""
+        """Iterate over the robot's task orders."""
 
     def _tell(self, state: WorkerState) -> Awaitable[None]:
-        """Say whether the robot takes tasks, and where it is."""
+        """Publish the robot's availability and position."""
 
     def _stop_time(self) -> Awaitable[float | None]:
-        """Ask how many seconds the robot may take to stop."""
+        """Query how many seconds the robot may take to stop."""
 
     def _report(self, task: str, award: int, kind: int, reason: str) -> Awaitable[ReportAnswer]:
-        """Say how a task ended."""
+        """Report the outcome of a task."""
 
     def data(self, task: str, *, linearizable: bool = True) -> Awaitable[KeyRange]:
         """Read the data of a task."""
@@ -114,14 +114,14 @@ class WorkerCalls(Protocol):
 
 class _Work:
     """
-    A task under way.
+    A task in progress.
 
-    :ivar assigned: the task as it is now.
-    :ivar until: when the robot has to begin to stop, if it hears nothing more.
-    :ivar stop_reason: why it was told to stop; '': it was not.
-    :ivar handling: the coroutine of the user; None: it has not begun.
-    :ivar in_time: that had ended when the robot was told to stop, so the task is done.
-    :ivar job: sees to that, and reports.
+    :ivar assigned: current state of the task.
+    :ivar until: deadline at which the robot must start stopping unless GO is renewed.
+    :ivar stop_reason: reason for the stop request; '' if there was none.
+    :ivar handling: job that runs the user's handler; None until it starts.
+    :ivar in_time: whether the handler finished before the stop request, so the task is done.
+    :ivar job: job that supervises the handler and reports the outcome.
     """
 
     def __init__(self, order: TaskOrder) -> None:
@@ -135,7 +135,7 @@ class _Work:
         self.job: Job[None] | None = None
 
     def stop(self, reason: str) -> None:
-        """Have the coroutine of the user cancelled, once."""
+        """Cancel the user's handler; only the first call has an effect."""
         if not self.stop_reason:
             self.stop_reason = reason
             if self.handling is not None:
@@ -145,11 +145,11 @@ class _Work:
 
 class TaskWorker:
     """
-    Speaks the protocol of tasks for one robot.
+    Implements the task protocol for one robot.
 
     :param handler: carries out a task.
-    :param state: returns what to say of the robot now.
-    :param moved: gets a task that is under way whenever it is at another place.
+    :param state: returns the robot's current state to publish.
+    :param moved: called with a running task whenever its position changes.
     """
 
     def __init__(
@@ -167,19 +167,19 @@ class TaskWorker:
         self._moved = moved
         self._stop_s: float | None = None
         self._works: dict[int, _Work] = {}
-        # By award: task, kind and reason of its report.
+        # Report (task, kind, reason) of each ended award.
         self._ended: dict[int, tuple[str, int, str]] = {}
-        # Those that the robot has not taken, or asks for.
+        # Reports that the robot has not accepted or has requested again.
         self._untaken: dict[int, tuple[str, int, str]] = {}
 
     async def run(self) -> None:
-        """Take tasks until this is cancelled; then stop, and hand back what is under way."""
+        """Serve tasks until cancelled; then stop and hand back the running tasks."""
         await finally_await(
             race(self._loop, self._learn(), self._tell(), self._listen()), self._hand_back_all
         )
 
     async def _hand_back_all(self) -> None:
-        # First, as the robot would else be given the same tasks again.
+        # Go off duty first, or the robot would be assigned the same tasks again.
         await finally_await(self._go_off_duty(), self._stop_all)
         await self._loop.sleep(LAST_WORD_S)
 
@@ -205,7 +205,7 @@ class TaskWorker:
             await self._loop.sleep(TELL_PERIOD_S)
 
     async def _report_again(self) -> None:
-        """Repeat what the robot has not taken: it would wait for the end of the task for ever."""
+        """Resend unaccepted reports; otherwise the robot would wait for them forever."""
         for award, (task, kind, reason) in tuple(self._untaken.items()):
             try:
                 answer = await self._calls._report(task, award, kind, reason)
@@ -220,7 +220,7 @@ class TaskWorker:
             work = self._works.get(order.award)
             if work is None and order.award in self._ended:
                 if order.order == TaskOrder.STOP:
-                    # Its consensus_node may have died with the report.
+                    # consensus_node may have crashed and lost the report.
                     self._untaken[order.award] = self._ended[order.award]
                 continue
             if order.order == TaskOrder.GO:
@@ -232,11 +232,11 @@ class TaskWorker:
             elif work is not None:
                 work.stop(order.reason or 'told to stop')
             else:
-                # A program before this one had begun it.
+                # An earlier worker process started this task.
                 self._begin(order, stopped=True)
 
     def _follow(self, work: _Work, order: TaskOrder) -> None:
-        """Take in where a task is now."""
+        """Update the position of a task from an order."""
         before, task = work.assigned, order.task
         if (before.x, before.y, before.z) != (task.x, task.y, task.z):
             work.assigned = replace(before, x=task.x, y=task.y, z=task.z)
@@ -254,7 +254,7 @@ class TaskWorker:
         return work
 
     async def _watch(self, work: _Work, job: Job[None]) -> None:
-        """Stop where no GO comes any more: another robot may have the task soon."""
+        """Stop the task when GO is no longer renewed, since another robot may soon take it."""
         await self._loop.sleep(0.0)
         while not job.done():
             if not work.until.left:
@@ -264,14 +264,14 @@ class TaskWorker:
 
     async def _carry_out(self, work: _Work, before: list[Job[None]]) -> None:
         kind, reason = ReportTask.Request.DONE, ''
-        # One that was stopped may still be at its clean-up.
+        # A stopped task may still be cleaning up.
         await ended(self._loop, *before)
         data = await self._data(work)
         if not work.stop_reason:
             work.assigned = replace(work.assigned, data=data)
             work.handling = handling = self._loop.spawn(self._handler(work.assigned))
             if work.stop_reason:
-                # Another thread of the executor has heard of it just now, and found no handler.
+                # Another executor thread has just requested a stop, before the handler existed.
                 handling.cancel()
             await ended(self._loop, handling)
             if handling.cancelled():
@@ -284,15 +284,15 @@ class TaskWorker:
                 await self._end(work, int(said.kind), reason)
                 return
         if work.stop_reason and not work.in_time:
-            # Whatever it did after it was cancelled was its clean-up.
+            # Anything the handler did after cancellation counts as cleanup.
             kind, reason = ReportTask.Request.STOPPED, work.stop_reason
         await self._end(work, kind, reason)
 
     async def _data(self, work: _Work) -> bytes:
-        """Return the data of a task, as soon as the robot gives it; b'' where it is to stop."""
+        """Wait for the data of a task and return it; return b'' if the task is stopped."""
         while not work.stop_reason:
             try:
-                # The robot has applied the award, and so the task with its data.
+                # A local read suffices: the robot has applied the award, and thus the task's data.
                 found = await self._calls.data(work.task, linearizable=False)
             except SwarmClientError as error:
                 work.stop(f'its data could not be read: {error}')
@@ -303,7 +303,7 @@ class TaskWorker:
         return b''
 
     async def _end(self, work: _Work, kind: int, reason: str) -> None:
-        """Report, until it is taken or the robot has probably lost the task."""
+        """Retry the report until it is accepted or the robot has probably lost the task."""
         reason = reason[:REASON_CHARACTERS_MAX]
         report = work.task, kind, reason
         try:

@@ -36,7 +36,7 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.task_commands import TASKS, TASKS_WITH_DATA
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, Range, ReportTask
 
-# As many orders as consensus_node keeps.
+# Matches the number of orders that consensus_node keeps.
 ORDERS_DEPTH = 20
 REPORT_TIMEOUT_S = 2.0
 
@@ -49,9 +49,10 @@ class TaskOutcome(Outcome):
     """
     The result of a request to add or cancel a task.
 
-    :param status: DECIDED if it was done.
-    :param index: log index of the entry that did it; 0: none did.
-    :param result: what the log answered, such as EXISTS; None: it was not asked, or no answer came.
+    :param status: DECIDED if the request was applied.
+    :param index: log index of the entry that applied it; 0 if there is none.
+    :param result: the log's result, such as EXISTS; None if the log was not reached or did not
+        respond.
     """
 
     _asked = 'the tasks'
@@ -83,12 +84,12 @@ class TaskState:
 @value
 class TaskList(Answer):
     """
-    A page of the tasks, as a robot knows them.
+    A page of tasks from one robot's local state.
 
     :param status: DECIDED if the robot has answered.
     :param index: log index of this state.
-    :param tasks: in order of their names.
-    :param more: there are more tasks, `after` the last of these.
+    :param tasks: the tasks, sorted by name.
+    :param more: whether more tasks follow; pass the last name as `after` to read them.
     """
 
     _asked = 'the tasks'
@@ -102,10 +103,10 @@ class TaskList(Answer):
 
 class Tasks(ClientMethods):
     """
-    What `SwarmClient` can do with tasks: add, cancel and list them (docs/tasks.md).
+    `SwarmClient` methods to add, cancel and list tasks (docs/tasks.md).
 
-    A task that was acknowledged is in the log of the swarm: it ends with a recorded reason whoever
-    dies or is cut off. What a robot is to do comes on its topic `task_order`.
+    An acknowledged task is in the swarm's log, so it ends with a recorded reason even if robots die
+    or are cut off. A robot's orders are published on its `task_order` topic.
     """
 
     def add(
@@ -134,17 +135,17 @@ class Tasks(ClientMethods):
         """
         Add a task; the other parameters are the fields of msg/Task.msg.
 
-        :param at: id of an object in the map, such as `object_17`, in place of x, y and z; the task
-            follows the object.
-        :param data: what else the robot has to know, such as the number of an order; a text is
-            stored as UTF-8.
-        :param attempts_max: the task is FAILED after so many failures.
-        :param timeout: s; afterwards the status is UNKNOWN.
-        :param request_id: the task is added once for each id, however often it is sent; empty: a
-            new id.
+        :param at: id of a map object, such as `object_17`, instead of x, y and z; the task follows
+            the object.
+        :param data: additional data for the robot, such as an order number; a string is stored as
+            UTF-8.
+        :param attempts_max: number of failures after which the task is FAILED.
+        :param timeout: seconds until the status becomes UNKNOWN.
+        :param request_id: the task is added once per id, however often it is sent; empty generates
+            a new id.
         :returns: the `TaskOutcome`.
-        :raises ValueError: a name contains a NUL character, a number is out of the range of its
-            type, or there is not exactly one place.
+        :raises ValueError: a name contains a NUL character, a number is out of range for its type,
+            or not exactly one location is given.
         """
         if bool(at) == (x is not None or y is not None) or (x is None) != (y is None):
             raise ValueError('give x and y, or the id of an object')
@@ -183,8 +184,8 @@ class Tasks(ClientMethods):
         """
         Read the data of a task that has not ended.
 
-        :param linearizable: True: the answer includes every task that was added before; False: what
-            this robot knows.
+        :param linearizable: True includes every task added before the call; False returns this
+            robot's local state.
         :returns: the `KeyRange`; its `value` is None if the task has no data or has ended.
         """
         return self._connection.ask(
@@ -200,7 +201,7 @@ class Tasks(ClientMethods):
         self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[TaskOutcome]:
         """
-        Cancel a task; it ends as soon as the robots that have it have stopped.
+        Cancel a task; it ends as soon as the assigned robots have stopped.
 
         :param why: recorded as the reason.
         """
@@ -236,13 +237,14 @@ class Tasks(ClientMethods):
         timeout: float = 2.0,
     ) -> PollingFuture[TaskList]:
         """
-        Read a page of tasks, in order of their names, as far as the robot has applied the log.
+        Read a page of tasks, sorted by name, from the robot's local state.
 
-        :param task: only this task, ended or not; '': all that meet the other conditions.
-        :param prefix: of the names.
-        :param after: only names above this one: the last of the page before.
+        :param task: return only this task, even if it has ended; '' returns all that match the
+            other filters.
+        :param prefix: prefix of the task names.
+        :param after: exclusive lower bound, normally the last name of the previous page.
         :param ended: include tasks that have ended.
-        :param count_max: most tasks in the page, up to 1000.
+        :param count_max: maximum number of tasks per page, up to 1000.
         :returns: the `TaskList`.
         :raises ValueError: a name contains a NUL character, or a number is out of the range of its
             type.
@@ -266,13 +268,13 @@ class Tasks(ClientMethods):
         """
         Iterate over the states of all tasks that have not ended, and then over each change.
 
-        If changes were missed, because the robot was restarted or the client has changed to another
-        one, you get the newest state of each task.
+        If changes were missed because of a robot restart or a failover, you get the latest state of
+        each task.
 
-        :param prefix: of the names; '': all tasks.
-        :param past: begin also with tasks that have ended.
-        :raises OverrunError: while iterating, if the program is too slow; list the tasks for the
-            rest.
+        :param prefix: prefix of the task names; '' for all tasks.
+        :param past: also include tasks that have already ended.
+        :raises OverrunError: during iteration, if the program is too slow; list the tasks to catch
+            up.
         """
 
         async def read(after: str) -> tuple[Sequence[TaskState], bool] | None:
@@ -292,7 +294,7 @@ class Tasks(ClientMethods):
             past=past,
         )
 
-    # -- carrying them out ----------------------------------------------------------------------
+    # -- executing tasks ---------------------------------------------------------------------------
 
     def serve(
         self,
@@ -308,27 +310,27 @@ class Tasks(ClientMethods):
         paused: Callable[[], bool] | None = None,
     ) -> PollingFuture[None]:
         """
-        Carry out the tasks that the swarm gives to this robot, until the call is cancelled.
+        Execute the tasks that the swarm assigns to this robot, until the call is cancelled.
 
         The robot has one task at a time. Cancelling the call stops the robot, hands its task back,
         and takes the robot off duty.
 
-        :param handler: coroutine function that gets each `AssignedTask`. The task is done when it
-            returns, and has failed when it raises, unless it returns a `TaskEnd`. It gets
-            `asyncio.CancelledError` when the robot has to stop, and has `tasks_stop_time` of
-            swarm.yaml for that; another robot may have the task then.
-        :param position: x and y, or x, y and z, in m, or a function that returns them, called about
-            once a second; None: the robot is off duty. It hands back its task, and a mission that
-            holds it loses it.
-        :param moved: function that gets the task whenever it is at another place, as that of an
-            object that moves.
-        :param speed: m/s.
-        :param rate: work per second.
-        :param payload: kg that the robot can carry.
-        :param capabilities: what the robot can do.
-        :param range: m that the robot can still drive, or a function that returns that.
-        :param paused: function, called before `position`; True: the robot cannot work now, but
-            expects to again. It hands back its task, and a mission that holds it waits for it.
+        :param handler: coroutine function called with each `AssignedTask`. The task is done if it
+            returns and fails if it raises, unless it returns a `TaskEnd`. When the robot must stop,
+            it gets `asyncio.CancelledError` and has `tasks_stop_time` (swarm.yaml) to do so; after
+            that, another robot may take the task.
+        :param position: (x, y) or (x, y, z) in m, or a function that returns them, called about
+            once per second. None takes the robot off duty: it hands back its task, and a mission
+            that holds the robot loses it.
+        :param moved: called with the task whenever its position changes, e.g. when its object
+            moves.
+        :param speed: speed of the robot, m/s.
+        :param rate: work done per second.
+        :param payload: load that the robot can carry, kg.
+        :param capabilities: names of the robot's capabilities.
+        :param range: remaining driving range in m, or a function that returns it.
+        :param paused: function called before `position`; True means that the robot is temporarily
+            unable to work. It hands back its task, and a mission that holds the robot waits for it.
         :raises ValueError: when awaited, if a value is out of its range.
         """
 
@@ -357,7 +359,7 @@ class Tasks(ClientMethods):
         return self._play(_serve, handler, state, moved)
 
     def _orders(self) -> Stream[TaskOrder]:
-        """Iterate over what the robot is told to do."""
+        """Iterate over the robot's task orders."""
         return self._connection.stream(
             lambda push, group: self._connection.listen(
                 TaskOrder, 'task_order', push, group, depth=ORDERS_DEPTH, latched=False
@@ -365,11 +367,11 @@ class Tasks(ClientMethods):
         )
 
     def _tell(self, state: WorkerState) -> PollingFuture[None]:
-        """Say whether the robot takes tasks, and where it is."""
+        """Publish the robot's availability and position."""
         return self._connection.publish('worker', state)
 
     def _stop_time(self) -> PollingFuture[float | None]:
-        """Ask how many seconds the robot may take to stop; None: it does not say."""
+        """Query how many seconds the robot may take to stop; None if unknown."""
         return self._connection.ask(
             GetParameters,
             'consensus_node/get_parameters',
@@ -380,7 +382,7 @@ class Tasks(ClientMethods):
         )
 
     def _report(self, task: str, award: int, kind: int, reason: str) -> PollingFuture[ReportAnswer]:
-        """Say how a task ended that the robot was told to begin."""
+        """Report the outcome of a task that the robot was ordered to start."""
         return self._connection.ask(
             ReportTask,
             'report_task',
@@ -418,7 +420,7 @@ class AsyncioTasks(Twin):
 
 def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutcome:
     status = Status(response.status)
-    # The response has it in words alone.
+    # The response carries the result only as a reason string.
     result = _RESULTS.get(response.reason)
     if status is Status.DECIDED:
         result = TaskResultStatus.DONE

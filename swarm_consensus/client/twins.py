@@ -6,7 +6,7 @@ The asyncio twins of methods: derived from the method that is written for rclpy,
         serve = played(Tasks.serve)
 
 `AsyncioTasks.cancel` is a coroutine function with the parameters, types and docstring of
-`Tasks.cancel`, for type checkers, editors and `inspect.signature` alike.
+`Tasks.cancel`, as seen by type checkers, editors and `inspect.signature`.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ T = TypeVar('T')
 
 class Twin:
     """
-    Methods for an event loop, each carried out by its origin in the thread of the client.
+    Base class of asyncio methods that delegate to the rclpy methods in the client's thread.
 
-    :param origin: returns the object that has the origins, given the client of the thread.
+    :param origin: takes the thread's client and returns the object with the rclpy methods.
     """
 
     def __init__(self, bridge: Bridge, origin: Callable[[Any], Any]) -> None:
@@ -48,7 +48,7 @@ class Twin:
         return coroutine(self, self._loop, *arguments, **options)
 
     def __init_subclass__(cls) -> None:
-        # Python names a coroutine that nobody awaited by this.
+        # Python uses the qualified name in its "never awaited" warning.
         for name, method in vars(cls).items():
             if hasattr(method, '__wrapped__'):
                 method.__qualname__ = f'{cls.__qualname__}.{name}'
@@ -60,8 +60,7 @@ def awaited(
     """
     Return the twin of a method that returns a future.
 
-    Cancelling who awaits it cancels the future. Functions that it is given as `on_...` are called
-    in the event loop.
+    Cancelling the awaiting task cancels the future. `on_...` callbacks run in the event loop.
     """
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
@@ -79,7 +78,7 @@ def awaited(
 def asked(
     method: Callable[Concatenate[OriginT, P], PollingFuture[T]],
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
-    """Return the twin of a method that asks one service, always the same; see `awaited`."""
+    """Return the twin of a method that always calls the same service; see `awaited`."""
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
         return await self._bridge.ask(
@@ -94,9 +93,9 @@ def played(
     method: Callable[Concatenate[OriginT, P], PollingFuture[T]],
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
     """
-    Return the twin of a method that has a coroutine played: here that runs in the event loop.
+    Return the twin of a method that uses `_play`; its coroutine runs in the event loop.
 
-    So do the coroutines and functions of the user that it is given.
+    User coroutines and functions passed to it also run there.
     """
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
@@ -126,7 +125,8 @@ def iterated(
     """
     Return the twin of a method that returns a stream.
 
-    The watch begins at the call, not at the first step. It ends with the iterator or the client.
+    The watch starts at the call, not at the first iteration. It ends with the iterator or the
+    client.
     """
 
     def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> AsyncIterator[T]:
@@ -139,7 +139,7 @@ def iterated(
 
 
 def _describe(twin: Any, method: Callable[..., Any], returned: Callable[[Any], Any]) -> None:
-    """Have a twin show name, docstring and signature of its origin, but for what it returns."""
+    """Copy a method's name, docstring and signature to its twin, adapting the return type."""
     update_wrapper(twin, method)
     signature = inspect.signature(method, eval_str=True)
     (value,) = get_args(signature.return_annotation)

@@ -1,4 +1,4 @@
-"""What the client hands out: frozen values, made from the messages of consensus_node."""
+"""Immutable result types of the client, built from consensus_node's messages."""
 
 from __future__ import annotations
 
@@ -20,23 +20,23 @@ _DECISION_FIELDS = tuple(field.name for field in fields(types.Decision))
 @value
 class Decision(types.Decision):
     """
-    An answer of the swarm, or why there is none.
+    A decision of the swarm, or the reason why there is none.
 
-    :param stamp_ns: when the robot that was asked learned of it, ns of its ROS clock; 0: unknown.
+    :param stamp_ns: when the queried robot learned of it, in ns on its ROS clock; 0 if unknown.
     """
 
     stamp_ns: int = 0
 
     @property
     def answered(self) -> bool:
-        """Whether it names an answer: DECIDED or LOW_CONFIDENCE."""
+        """Whether the status is DECIDED or LOW_CONFIDENCE."""
         return self.status.answered
 
     def raise_for_status(self) -> Decision:
         """
-        Return itself if it names an answer.
+        Return self if the decision has an answer.
 
-        :raises NoAnswerError: it does not; with status and reason.
+        :raises NoAnswerError: there is no answer; includes the status and reason.
         """
         if not self.answered:
             raise NoAnswerError(self.subject, self.status, self.reason)
@@ -53,7 +53,7 @@ def decision_from(message: DecisionMessage) -> Decision:
     """
     Return the decision in a message.
 
-    :raises ValueError: a level or status that this version does not know.
+    :raises ValueError: the level or status is unknown to this version.
     """
     return with_stamp(decision_from_message(message), stamp_to_ns(message.stamp))
 
@@ -65,10 +65,10 @@ class Reading:
 
     :param status: DECIDED if the read was served; otherwise NO_QUORUM, REFUSED or UNKNOWN.
     :param applied_index: log index of the state that was read.
-    :param applied_digest: hash chain over the log up to there, hex.
-    :param decisions: in log order; for a subject its decision in force, or none.
-    :param history_from: decisions with a smaller log index are no longer kept, except those that
-        are in force.
+    :param applied_digest: hash chain over the log up to that index, hex.
+    :param decisions: decisions in log order; for a subject, only its current decision, if any.
+    :param history_from: decisions before this log index have been discarded, unless they are still
+        current.
     """
 
     subject: str
@@ -81,14 +81,14 @@ class Reading:
 
     @property
     def decision(self) -> Decision | None:
-        """Return the newest decision that was read; None where there is none."""
+        """Return the newest decision that was read, or None if there is none."""
         return self.decisions[-1] if self.decisions else None
 
     def raise_for_status(self) -> Reading:
         """
-        Return itself if the read was served, whether or not there was a decision.
+        Return self if the read was served, even if it found no decision.
 
-        :raises NoAnswerError: it was not; with status and reason.
+        :raises NoAnswerError: the read was not served; includes the status and reason.
         """
         if self.status is not Status.DECIDED:
             raise NoAnswerError(self.subject, self.status, self.reason)
@@ -97,9 +97,9 @@ class Reading:
 
 def reading_from(subject: str, response: Read.Response) -> Reading:
     """
-    Return what the `Read` service answered.
+    Convert a `Read` response to a `Reading`.
 
-    :raises ValueError: a level or status that this version does not know.
+    :raises ValueError: the level or status is unknown to this version.
     """
     decisions = tuple(map(decision_from, response.decisions))
     return from_message(Reading, response, subject=subject, decisions=decisions)
@@ -108,10 +108,10 @@ def reading_from(subject: str, response: Read.Response) -> Reading:
 @value
 class Leadership(Answer):
     """
-    The result of a transfer of leadership.
+    The result of a leadership transfer.
 
     :param status: DECIDED if the target leads; otherwise REFUSED, NO_QUORUM or UNKNOWN.
-    :param leader: who leads now, as far as the robot that was asked knows; '': nobody.
+    :param leader: current leader as known to the queried robot; '' if there is none.
     """
 
     _asked = 'leadership'
@@ -124,11 +124,11 @@ class Leadership(Answer):
 @value
 class Members(Answer):
     """
-    The result of a change of membership.
+    The result of a membership change.
 
-    :param status: DECIDED if it is in force; otherwise REFUSED, NO_QUORUM or UNKNOWN.
-    :param voters: who votes now, as far as the robot that was asked knows.
-    :param learners: who holds the log without a vote.
+    :param status: DECIDED if the change is in effect; otherwise REFUSED, NO_QUORUM or UNKNOWN.
+    :param voters: current voters as known to the queried robot.
+    :param learners: robots that replicate the log without voting.
     """
 
     _asked = 'membership'
@@ -145,8 +145,8 @@ class Progress:
     The evidence on a subject while you wait for its decision.
 
     :param robots: robots with evidence.
-    :param leading: likeliest label; empty: no evidence yet.
-    :param confidence: its probability, 0..1.
+    :param leading: most likely label; empty if there is no evidence yet.
+    :param confidence: probability of that label, 0..1.
     """
 
     robots: tuple[str, ...]

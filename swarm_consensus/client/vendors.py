@@ -1,8 +1,8 @@
 """
-Finds out whether a robot gives no answer because it uses another DDS.
+Detects whether a robot fails to respond because it uses a different DDS vendor.
 
-Topics work between Fast DDS and Cyclone DDS. Services do not: each marks the sender of a request in
-its own way.
+Topics work between Fast DDS and Cyclone DDS. Services do not, because each identifies the sender of
+a request differently.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from rclpy.node import Node
 from rclpy.utilities import get_rmw_implementation_identifier
 
-# Ids that OMG gives to vendors; every participant begins with its own (RTPS 2.5, 9.3.1.5).
+# OMG vendor ids, with which every participant's GUID starts (RTPS 2.5, 9.3.1.5).
 _VENDORS = {
     b'\x01\x0f': ('Fast DDS', 'rmw_fastrtps_cpp'),
     b'\x01\x10': ('Cyclone DDS', 'rmw_cyclonedds_cpp'),
@@ -19,9 +19,9 @@ _VENDORS = {
 
 def foreign(node: Node, topic: str) -> str:
     """
-    Return why a robot cannot be asked, and what to do; '' where that is not known.
+    Describe a DDS vendor mismatch and its fix; return '' if none is detected.
 
-    :param topic: one that the robot publishes.
+    :param topic: a topic that the robot publishes.
     """
     ours = get_rmw_implementation_identifier()
     if ours not in {middleware for _, middleware in _VENDORS.values()}:

@@ -1,4 +1,4 @@
-"""Watches: what a client is told as it comes, by callback or by async iterator."""
+"""Watches, which deliver events to a client by callback or async iterator."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from swarm_consensus.decision.types import Level
 
 T = TypeVar('T')
 
-# Values that an iterator holds for one who is slow to take them.
+# Maximum number of values that an iterator buffers for a slow consumer.
 BACKLOG_MAX = 10_000
-# Of a subscription that ends while the node spins: in a MultiThreadedExecutor that may be while
-# another thread gathers what it waits for, and rclpy bears that of a subscription, but not of the
-# handlers of its events, and spin() raises.
+# For subscriptions destroyed while the node spins. In a MultiThreadedExecutor, another thread may
+# be building its wait set; rclpy tolerates a destroyed subscription there, but a destroyed event
+# handler makes spin() raise.
 NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)
 
 
@@ -31,7 +31,7 @@ def concerns(decision: Decision, subject: str) -> bool:
     """
     Return whether a decision is about a subject or an instance of it.
 
-    :param subject: 'sign' is also asked by 'sign/object_17'; empty: every subject.
+    :param subject: subject to match; 'sign' also matches 'sign/object_17'. Empty matches all.
     """
     return not subject or decision.subject == subject or decision.subject.startswith(f'{subject}/')
 
@@ -45,12 +45,11 @@ def overrun() -> OverrunError:
 
 class DecisionFilter:
     """
-    Passes on the decisions that a watch wants, each once.
+    Forwards the decisions that match a watch, once each.
 
-    A robot that was restarted publishes again what its log holds; those are known already by
-    their place in the log.
+    A restarted robot republishes its log; these duplicates are detected by log index.
 
-    :param answered_only: leave out NO_QUORUM, UNDECIDED and whatever else names no answer.
+    :param answered_only: skip NO_QUORUM, UNDECIDED and other statuses without an answer.
     """
 
     def __init__(self, subject: str, answered_only: bool) -> None:
@@ -59,11 +58,11 @@ class DecisionFilter:
         self._last_index = 0
 
     def concerns(self, decision: Decision) -> bool:
-        """Return whether a decision is of the kind that the watch wants."""
+        """Return whether a decision matches the watch."""
         return concerns(decision, self._subject) and (decision.answered or not self._answered_only)
 
     def wants(self, decision: Decision) -> bool:
-        """Return whether to pass on a decision, and remember it."""
+        """Return whether to forward a decision, and record it as seen."""
         if not self.concerns(decision):
             return False
         if decision.level is Level.COMMITTED and decision.answered:
@@ -75,9 +74,9 @@ class DecisionFilter:
 
 class Watch:
     """
-    A subscription of the user; ends with `close()` or with its client.
+    A user's subscription, which ends with `close()` or when its client closes.
 
-    :param stop: releases what feeds it; called once.
+    :param stop: releases the underlying resources; called once.
     """
 
     def __init__(self, stop: Callable[[], object]) -> None:
@@ -87,11 +86,11 @@ class Watch:
 
     @property
     def closed(self) -> bool:
-        """Whether it has ended."""
+        """Whether the watch is closed."""
         return self._closed
 
     def close(self) -> None:
-        """End it; harmless where it has ended."""
+        """Close the watch; idempotent."""
         with self._lock:
             if self._closed:
                 return
@@ -103,9 +102,9 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
     """
     A watch as an async iterator for coroutines that an rclpy executor runs.
 
-    :param newest_only: hold only the newest value for a slow consumer; otherwise all, and where
-        they are too many the iterator raises OverrunError.
-    :param node: whose executor runs the coroutines.
+    :param newest_only: buffer only the newest value for a slow consumer. Otherwise all are
+        buffered, and the iterator raises OverrunError on overflow.
+    :param node: node whose executor runs the coroutines.
     """
 
     def __init__(
@@ -122,7 +121,7 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
         self._waiting: Future | None = None
 
     def push(self, value: T) -> None:
-        """Hand in a value; in the executor's thread."""
+        """Add a value; call this in the executor's thread."""
         if self._error is not None:
             return
         if self._receive is not None:
@@ -137,7 +136,7 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
         self._wake()
 
     def fail(self, error: Exception) -> None:
-        """Make the iterator raise an error after the values that it holds, and then end."""
+        """Make the iterator raise an error after its buffered values, and then end."""
         if self._error is None:
             self._error = error
             if self._failed is not None:
@@ -147,7 +146,7 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
     def forward(
         self, receive: Callable[[T], object], failed: Callable[[Exception], object] | None = None
     ) -> None:
-        """Give all values, and a later error, to functions instead; in the executor's thread."""
+        """Redirect all values and any later error to callbacks; call in the executor's thread."""
         self._receive, self._failed = receive, failed
         while self._held:
             receive(self._held.popleft())
@@ -158,12 +157,12 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
             waiting.set_result(None)
 
     def close(self) -> None:
-        """End it; whoever iterates gets what is held and then the end."""
+        """Close the stream; iteration ends after the buffered values."""
         super().close()
         self._wake()
 
     async def aclose(self) -> None:
-        """End it, as one does an asynchronous generator."""
+        """Close the stream, like `aclose` of an asynchronous generator."""
         self.close()
 
     async def __anext__(self) -> T:
@@ -178,7 +177,7 @@ class Stream(Watch, AsyncIterator[T], Generic[T]):
                 raise self._error
             waiting = self._waiting
             if waiting is None:
-                # Looks once more: another thread may have pushed a value before it was there.
+                # Check again: another thread may have pushed a value before the future existed.
                 self._waiting = PollingFuture(self._node)
             else:
                 await waiting
@@ -189,11 +188,11 @@ def as_subscription(
     callback: Callable[[T], object], convert: Callable[[Any], T | None]
 ) -> Callable[[Any], None] | Callable[[Any], Coroutine[Any, Any, None]]:
     """
-    Return a subscription's callback that converts and passes on.
+    Return a subscription callback that converts each message and forwards it.
 
-    :param callback: plain or a coroutine function; both kinds of executor tell them apart by the
-        function, so the kind is kept.
-    :param convert: the value of a message, or None to pass over it.
+    :param callback: function or coroutine function. The result is of the same kind, since executors
+        detect coroutines by inspecting the function.
+    :param convert: converts a message to a value, or returns None to skip it.
     """
     if inspect.iscoroutinefunction(callback):
 

@@ -1,10 +1,11 @@
 """
-What a swarm is composed of: swarm.yaml -> a checked `Swarm` -> a list of node specifications.
+Swarm composition: swarm.yaml -> a validated `Swarm` -> a list of node specifications.
 
-The launch files turn that list into launch actions, `swarm up` turns it into processes; neither
-decides anything of its own. Every parameter of a node is declared here once, for rclpy, for
-swarm.yaml, for the default YAML and for docs/parameters.md.
+The launch files turn that list into launch actions, and `swarm up` turns it into processes; neither
+adds logic of its own. Every node parameter is declared here once, for rclpy, swarm.yaml, the
+default YAML and docs/parameters.md.
 
-Rules: the standard library, pyyaml, `decision` and `protocols` only; no ROS. What a person wrote
-wrong is collected and shown at once, each with file and line, what is wrong and what was meant.
+This package imports only the standard library, pyyaml, `decision` and `protocols`, never ROS.
+Configuration errors are collected and reported together, each with its file, line, cause and a
+suggested fix.
 """

@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml grants to assistants is there."""
+"""Checks that the assistant grants in swarm.yaml name existing tools."""
 
 from __future__ import annotations
 

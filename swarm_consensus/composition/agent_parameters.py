@@ -1,4 +1,4 @@
-"""What swarm.yaml says of assistants: the changes that they may make."""
+"""The swarm.yaml settings for assistants: the changes that they may make."""
 
 from __future__ import annotations
 
@@ -6,8 +6,7 @@ from collections.abc import Mapping
 
 from swarm_consensus.composition.parameter import Parameter
 
-# The tools of an assistant that change something, and the argument whose value stands behind the
-# colon of a grant.
+# The tools that make changes, each with the argument that a grant restricts after its colon.
 CHANGES: Mapping[str, str] = {
     'propose': 'subject',
     'remember': 'kind',

@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of the level `agreed` will do together."""
+"""Consistency checks of the swarm.yaml settings for the level `agreed`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.decision.types import Level
 
 
 def _level(draft: SwarmDraft, subject: SubjectDraft) -> Level | None:
-    """Return the level of a subject; None where it is written wrongly."""
+    """Return the level of a subject, or None if the setting is invalid."""
     setting = subject.settings.get('level')
     if setting is None:
         unread = f'{subject.name.path}.level' in draft.unread
@@ -72,7 +72,7 @@ def _faults_are_borne(draft: SwarmDraft) -> Iterator[Problem]:
         kind, most = (robot.consensus.get(f'agreed_faults{end}') for end in ('', '_max'))
         setting = most if most is not None and most.value != -1 else kind
         if setting is None and has_keys and agreed:
-            # With keys it is byzantine, of which nobody had to write a word.
+            # Keys implicitly select the byzantine assumption, so report errors there.
             setting = keys
         if setting is None or too_many(len(draft.robots)):
             continue

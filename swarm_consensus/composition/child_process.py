@@ -1,9 +1,9 @@
 """
-One child process: started in a group of its own, read line by line, ended as a group.
+A child process that runs in its own process group, with output read line by line.
 
-Only the thread that made a `ChildProcess` may use it, and it must outlive the process: on Linux
-the child is killed when that thread dies (or the main one, where a fork server started it), so that
-no orphan stays behind whatever happens to us.
+Only the thread that created a `ChildProcess` may use it, and that thread must outlive the process.
+On Linux, the child is killed when that thread dies (or the main thread, if a fork server started
+it), so no orphans remain after a crash.
 """
 
 from __future__ import annotations
@@ -22,23 +22,22 @@ from swarm_consensus.protocols.values import value
 _PR_SET_PDEATHSIG = 1
 _READ_BYTES = 65_536
 _LAST_READS_MAX = 64
-# A line that never ends is shown in pieces of this size.
+# Output without a newline is split into lines of this size.
 _LINE_BYTES_MAX = 16_384
 
 
 @value
 class Command:
     """
-    What to run.
+    A command to run as a child process.
 
     :param label: unique among the commands of a supervisor, such as 'robot_1/consensus_node'.
-    :param robot: robot that it belongs to.
-    :param environment: variables beyond those of this process.
-    :param signals_wait: it begins with SIGINT and SIGTERM blocked, and lets them through itself as
-        soon as it heeds them; one that comes while it still imports is not lost, and does not
-        break it off in the middle.
+    :param robot: the robot that the process belongs to.
+    :param environment: variables added to this process's environment.
+    :param signals_wait: start with SIGINT and SIGTERM blocked; the child unblocks them once it can
+        handle them. A signal during imports is then neither lost nor interrupts them.
     :param respawn: whether it may be restarted after a crash.
-    :param essential: the whole run ends if it ends and is not restarted.
+    :param essential: whether the whole run ends if the process exits and is not restarted.
     """
 
     label: str
@@ -52,16 +51,16 @@ class Command:
 
 def _heed_interrupts() -> None:
     """
-    Let SIGINT end the program that is about to run, unless it wants otherwise.
+    Restore the default SIGINT action for the program that is about to run.
 
-    Who is started in the background by a shell without job control (by a script, or nohup) has
-    SIGINT ignored and would pass that on; but SIGINT is how a process is asked to end.
+    A process started in the background without job control (by a script or nohup) ignores SIGINT,
+    and children would inherit that. But SIGINT is used to stop them.
     """
     signal.signal(signal.SIGINT, signal.SIG_DFL)
 
 
 def _before_exec(signals_wait: bool) -> Callable[[], None]:
-    """Return what a child does between fork and exec."""
+    """Return the function that the child runs between fork and exec."""
 
     def set_signals() -> None:
         _heed_interrupts()
@@ -75,9 +74,9 @@ def _before_exec(signals_wait: bool) -> Callable[[], None]:
 
     def set_signals_and_die_with_parent() -> None:
         set_signals()
-        # SIGKILL, as nobody is left who could ask twice; robots keep on disk what must survive.
+        # Use SIGKILL, since no parent is left to escalate; robots persist their essential state.
         prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-        if os.getppid() != parent:  # it died before the line above
+        if os.getppid() != parent:  # the parent died before the prctl call
             os.kill(os.getpid(), signal.SIGKILL)
 
     return set_signals_and_die_with_parent
@@ -87,21 +86,21 @@ def _started(
     command: Command, server: ForkServer | None
 ) -> subprocess.Popen[bytes] | ForkedProcess:
     environment = {**os.environ, 'PYTHONUNBUFFERED': '1', **command.environment}
-    # A forked process has its libraries loaded already.
+    # LD_PRELOAD has no effect on a forked process, whose libraries are already loaded.
     preloads = 'LD_PRELOAD' in command.environment
     if server is not None and can_be_forked(command.arguments) and not preloads:
         try:
             return server.start(command.arguments, environment, signals_wait=command.signals_wait)
         except OSError:
-            pass  # as any other program then
+            pass  # fall back to Popen
     return subprocess.Popen(
         command.arguments,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         env=environment,
-        # A group and session of its own: Ctrl-C in the terminal reaches us alone, and we can
-        # signal the process with everything that it started.
+        # With its own group and session, the child does not receive Ctrl-C from the terminal, and
+        # can be signalled together with its descendants.
         start_new_session=True,
         preexec_fn=_before_exec(command.signals_wait),
     )
@@ -109,9 +108,9 @@ def _started(
 
 class ChildProcess:
     """
-    A process that was started.
+    A started child process.
 
-    :param server: starts it, where that can be.
+    :param server: fork server that starts the process, if possible.
     :raises OSError: the program cannot be started.
     """
 
@@ -122,26 +121,26 @@ class ChildProcess:
         os.set_blocking(self._pipe.fileno(), False)
         self._partial = b''
         self.pid = self._popen.pid
-        # Wakes the owner's selector at the end of the process; -1 where the system has no such.
+        # Wakes the owner's selector when the process exits; -1 if pidfd is unsupported.
         self.pidfd = os.pidfd_open(self.pid) if hasattr(os, 'pidfd_open') else -1
 
     @property
     def output(self) -> int:
-        """Return the file descriptor of the output (stdout and stderr); -1: closed."""
+        """Return the file descriptor of the output (stdout and stderr), or -1 if closed."""
         return -1 if self._pipe.closed else self._pipe.fileno()
 
     def signal(self, number: signal.Signals) -> None:
-        """Signal the process and all that it started; one that has ended is left alone."""
-        # While we have not reaped it, its number belongs to it even if it is dead.
+        """Signal the process and its descendants; do nothing if it has been reaped."""
+        # Until the process is reaped, its PID cannot be reused, even if it is dead.
         if self._popen.returncode is None:
             os.killpg(self.pid, number)
 
     def exit_code(self) -> int | None:
         """
-        Return the exit code (the negative number of a signal), or None while it runs.
+        Return the exit code (negative for a signal), or None while the process runs.
 
-        What is left of its group is killed before the process is reaped, while the number of the
-        group cannot be another's yet.
+        The rest of its group is killed before the process is reaped, while the group id cannot be
+        reused yet.
         """
         if self._popen.returncode is not None:
             return self._popen.returncode
@@ -152,7 +151,7 @@ class ChildProcess:
         return self._popen.wait()
 
     def read_lines(self) -> tuple[list[str], bool]:
-        """Return the lines that have come, and whether the output is at its end."""
+        """Return the available lines, and whether the output has reached EOF."""
         try:
             data = os.read(self._pipe.fileno(), _READ_BYTES)
         except BlockingIOError:
@@ -166,9 +165,9 @@ class ChildProcess:
         return [_decoded(line) for line in lines], False
 
     def last_lines(self) -> list[str]:
-        """Return what is still to be read, of a process that has ended, and close the output."""
+        """Return the remaining output of an exited process, and close the pipe."""
         lines: list[str] = []
-        # Bounded, as something that it started and that left its group may write on for ever.
+        # Limit the reads, since a descendant that left the group may keep writing forever.
         for _ in range(_LAST_READS_MAX):
             more, ended = self.read_lines()
             lines += more
@@ -177,13 +176,13 @@ class ChildProcess:
         return lines + self.close_output()
 
     def close_output(self) -> list[str]:
-        """Close the output; return the line that was begun, if there is one."""
+        """Close the output and return any incomplete last line."""
         self._pipe.close()
         rest, self._partial = self._partial, b''
         return [_decoded(rest)] if rest else []
 
     def release(self) -> None:
-        """Give back what is held of a process that has been reaped."""
+        """Close the file descriptors of a process that has been reaped."""
         self._pipe.close()
         if self.pidfd >= 0:
             os.close(self.pidfd)

@@ -1,4 +1,4 @@
-"""From a swarm to its nodes: one consensus_node and the inference nodes of every robot."""
+"""Builds a swarm's node specifications: each robot's consensus_node and inference nodes."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ def compose(
     swarm: Swarm, only_robot: str | None = None, *, use_sim_time: bool = False
 ) -> list[NodeSpec]:
     """
-    Return the nodes of a swarm and its guests, robot by robot, the consensus node of each first.
+    Return the nodes of a swarm and its guests, grouped by robot, consensus node first.
 
-    :param only_robot: the nodes of this robot alone; it still knows all the others.
-    :param use_sim_time: have the nodes take their time from `/clock`.
+    :param only_robot: return only this robot's nodes; they are still configured with all robots.
+    :param use_sim_time: make the nodes take their time from `/clock`.
     :raises KeyError: the swarm has no robot of that name.
     """
     everybody = (*swarm.robots, *swarm.guests)
@@ -63,7 +63,7 @@ def compose(
 
 
 def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:
-    """Return the node that draws a swarm for people; one does for all."""
+    """Return the visualization node; one is enough for the whole swarm."""
     parameters: dict[str, Value] = {'use_sim_time': True} if use_sim_time else {}
     return NodeSpec(
         robot='',
@@ -86,7 +86,7 @@ def _namespaces(swarm: Swarm) -> list[str]:
 def _node(
     swarm: Swarm, robot: Robot, executable: str, name: str, parameters: dict[str, Value]
 ) -> NodeSpec:
-    # A mission may ask an action of the very node that runs it.
+    # A mission may call an action on the same node that runs it.
     hears_itself = executable != CONSENSUS_NODE or bool(parameters.get('missions'))
     robots = len(swarm.robots) if executable == CONSENSUS_NODE else 0
     network = swarm.network
@@ -139,7 +139,7 @@ def _consensus(swarm: Swarm, robot: Robot) -> dict[str, Value]:
 
 
 def _tracks(robot: Robot) -> dict[str, Value]:
-    """Return that a robot follows what its own detectors find, where they say how far it is."""
+    """Return the parameters that enable tracking if the robot's detectors provide positions."""
     placing = [
         inference.parameters
         for inference in robot.inference
@@ -152,14 +152,14 @@ def _tracks(robot: Robot) -> dict[str, Value]:
 
 
 def members_command(swarm: Swarm, robot: Robot) -> str:
-    """Return what a shell that knows nothing of the swarm types to ask a robot who is a member."""
+    """Return the `swarm members` command for a robot, with the environment that it needs."""
     environment = {
         name: value
         for name, value in middleware.environment(swarm.network).items()
         if name.startswith(('ROS_', 'RMW_'))
     }
     if swarm.network.discovery == 'localhost':
-        # As `swarm` has it by itself; a profile may keep the nodes on loopback in another way.
+        # This is the default of `swarm`; a profile may keep the nodes on loopback by other means.
         del environment['ROS_AUTOMATIC_DISCOVERY_RANGE']
     words = [f'{name}={shlex.quote(value)}' for name, value in environment.items()]
     words.append(f'{MEMBERS} {robot.name}')
@@ -169,7 +169,7 @@ def members_command(swarm: Swarm, robot: Robot) -> str:
 
 
 def _models(robot: Robot) -> dict[str, Value]:
-    """Return the models that the inference nodes of a robot share, each once."""
+    """Return the parameters for a robot's shared models, listing each model once."""
     shared: dict[str, str] = {}
     trials: list[str] = []
     for inference in robot.inference:
@@ -194,6 +194,6 @@ def _judge(swarm: Swarm, robot: Robot, judge: Inference) -> dict[str, Value]:
 
 
 def _labels(swarm: Swarm, node: Inference) -> dict[str, Value]:
-    """Return the labels of the subject of a node: they stand once in the file, with the subject."""
+    """Return the labels of a node's subject, which the file defines once, under the subject."""
     served = serving(swarm.subjects, str(node.parameters['subject']))
     return {'labels': swarm.subjects[served]['labels']}

@@ -1,4 +1,4 @@
-"""What Cyclone DDS is told by CYCLONEDDS_URI, where that hangs on the release or on loopback."""
+"""CYCLONEDDS_URI settings that depend on the Cyclone DDS version or on loopback use."""
 
 from __future__ import annotations
 
@@ -8,14 +8,13 @@ import os
 from pathlib import Path
 import re
 
-# From this release on Cyclone DDS no longer calls addresses at which nobody has answered for 30 s,
-# or nobody has been heard for 60 s since a lease expired: robots that were out of reach for longer
-# would never meet again. It knows settings against that, and earlier releases do not start with
-# settings that they do not know.
+# From this version on, Cyclone DDS prunes addresses that have not answered for 30 s, or have been
+# silent for 60 s after a lease expired, so robots that were out of range for longer would never
+# reconnect. Settings can disable this, but earlier versions refuse to start with unknown settings.
 FORGETS = 11  # major version
 
-# It takes the loopback for an interface that does no multicast, and with such a one it would
-# multicast on none.
+# Cyclone DDS assumes that loopback has no multicast, and would then disable multicast on all
+# interfaces.
 _LOOPBACK_TOO = (
     '<CycloneDDS><Domain><General><Interfaces><NetworkInterface autodetermine="true"/>'
     '<NetworkInterface address="127.0.0.1" multicast="true"/></Interfaces></General>'
@@ -25,7 +24,7 @@ _INLINE = re.compile(r'(<CycloneDDS.*?</CycloneDDS>,?)*', re.DOTALL)
 
 
 def lasting_peers(environ: Mapping[str, str] = os.environ) -> str:
-    """Return the settings, of element `Discovery`, by which no address is forgotten."""
+    """Return the `Discovery` settings that disable pruning of peer addresses."""
     if _major(environ.get('LD_LIBRARY_PATH', '')) < FORGETS:
         return ''
     return (
@@ -35,7 +34,7 @@ def lasting_peers(environ: Mapping[str, str] = os.environ) -> str:
 
 
 def stays_here(environ: Mapping[str, str]) -> bool:
-    """Return whether ROS keeps a process with these variables on this machine."""
+    """Return whether these variables restrict a ROS process to this machine."""
     if environ.get('ROS_LOCALHOST_ONLY') == '1':
         return True
     reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE', '').upper()
@@ -43,9 +42,9 @@ def stays_here(environ: Mapping[str, str]) -> bool:
 
 
 def loopback(environ: Mapping[str, str] = os.environ) -> str:
-    """Return the configuration of who stays on this machine."""
-    # By address: the name differs between systems. The loopback interface does no multicast, so
-    # participants are found by asking the ports that the first 120 of a host would have.
+    """Return the configuration for a process that is restricted to this machine."""
+    # Select loopback by address, since its name differs between systems. It has no multicast, so
+    # discovery probes the ports of the host's first 120 participants.
     return (
         '<CycloneDDS><Domain><General><AllowMulticast>false</AllowMulticast>'
         '<Interfaces><NetworkInterface address="127.0.0.1"/></Interfaces></General>'
@@ -58,12 +57,13 @@ def loopback(environ: Mapping[str, str] = os.environ) -> str:
 
 def with_loopback(configuration: str) -> str:
     """
-    Return a configuration by which Cyclone DDS uses the loopback too, beside the network.
+    Return a configuration that makes Cyclone DDS use loopback as well as the network.
 
-    By itself it uses one interface for ever: the loopback, where a process starts before the
-    network is there. Drivers that did would not be heard by nodes that start, or begin anew, later.
+    By default it picks one interface permanently: loopback, if the process starts before the
+    network is up. Nodes that start or restart later would not reach drivers that started that
+    early.
 
-    :param configuration: returned as it is where it names interfaces, or a file that may do so.
+    :param configuration: returned unchanged if it names interfaces, or a file that might.
     """
     if 'Interface' in configuration or not _INLINE.fullmatch(configuration):
         return configuration
@@ -73,12 +73,13 @@ def with_loopback(configuration: str) -> str:
 @cache
 def _major(library_path: str) -> int:
     """
-    Return the major version of the Cyclone DDS that ROS would load; 0: unknown, or 0.x.
+    Return the major version of the Cyclone DDS that ROS would load; 0 if unknown or 0.x.
 
-    Kept: a swarm is composed of thousands of environments, and folders of libraries are long.
+    Cached, because composing a swarm builds thousands of environments and library directories are
+    large.
     """
     for folder in filter(None, library_path.split(':')):
-        # The name under which rmw_cyclonedds_cpp asks for it: libddsc.so.0, libddsc.so.11.
+        # rmw_cyclonedds_cpp loads it by its soname, such as libddsc.so.0 or libddsc.so.11.
         endings = [
             file.name.removeprefix('libddsc.so.') for file in Path(folder).glob('libddsc.so.*')
         ]

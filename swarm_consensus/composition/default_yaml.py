@@ -1,7 +1,8 @@
 """
 Writes the documented default swarm.yaml from the declarations.
 
-A line `# text` explains, a line `#key: value` shows a default: take away the mark to change it.
+A `# text` line is an explanation; a `#key: value` line shows a default and can be uncommented to
+change it.
 """
 
 from __future__ import annotations
@@ -110,7 +111,7 @@ def _lines() -> Iterator[str]:
 
 
 def _shown(value: Value) -> str:
-    """Return a value as people write it: words without quotes."""
+    """Format a value as it would be written by hand, with plain words unquoted."""
     if isinstance(value, list):
         return '[' + ', '.join(_shown(item) for item in value) + ']'
     if isinstance(value, str) and re.fullmatch(r'/?[A-Za-z][\w/]*', value):

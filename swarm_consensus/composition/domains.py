@@ -1,8 +1,8 @@
 """
-A ROS domain id of one's own on this machine: for the demo, the bench and every test.
+Reserves a private ROS domain id on this machine for the demo, benchmarks and tests.
 
-Ids are reserved by file locks, so that runs beside each other (two terminals, two work trees,
-parallel tests) keep apart. The lock goes with the process: nothing stays reserved after a crash.
+Ids are reserved with file locks, so concurrent runs (two terminals, two worktrees, parallel tests)
+stay isolated. A lock is released when its process exits, even after a crash.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ import random
 import tempfile
 import zlib
 
-# 0 is where everybody's ROS is. Above 101 the ports of DDS run into the ports that Linux gives
-# to outgoing connections (32768 and up).
+# 0 is the default ROS domain. Above 101, the DDS ports overlap Linux's ephemeral ports (32768 and
+# up).
 DOMAIN_IDS = range(1, 102)
 
 
 def domain_for(swarm: str) -> int:
-    """Return a domain id to propose for a swarm; two names seldom have the same."""
+    """Return a suggested domain id for a swarm name; collisions are rare."""
     return DOMAIN_IDS[zlib.crc32(swarm.encode()) % len(DOMAIN_IDS)]
 
 
@@ -35,13 +35,13 @@ def _lock_folder() -> Path:
 @contextmanager
 def reserve_domain_id() -> Iterator[int]:
     """
-    Reserve a domain id until the context is left.
+    Reserve a domain id for the duration of the context.
 
     :raises RuntimeError: when all ids are in use.
     """
     folder = _lock_folder()
-    # In random order: a domain that was just given back may still have processes dying in it.
-    # Nothing depends on which id it is, so this randomness needs no seed.
+    # Try ids in random order, since a just-released domain may still have exiting processes. No
+    # result depends on the id, so no seed is needed.
     for domain_id in random.SystemRandom().sample(DOMAIN_IDS, len(DOMAIN_IDS)):
         with open(folder / str(domain_id), 'w') as lock:
             try:

@@ -1,7 +1,7 @@
 """
-A swarm.yaml that was read and not yet judged: every value with the place where it stands.
+A parsed but unvalidated swarm.yaml, in which every value keeps its location.
 
-Filled by `swarm_file`, judged by `swarm_checks`, then reduced to a `Swarm`.
+Filled in by `swarm_file`, validated by `swarm_checks`, then reduced to a `Swarm`.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from swarm_consensus.protocols.values import value
 @value
 class Setting:
     """
-    A value of the file.
+    A value from the file, with its location.
 
-    :param line: where its key stands; for a default, where it could have stood.
-    :param path: its place in the tree, such as 'robots[2].consensus.weight'.
+    :param line: line of its key; for a default, the line where it could be set.
+    :param path: path in the tree, such as 'robots[2].consensus.weight'.
     """
 
     value: Value
@@ -41,14 +41,14 @@ class InferenceDraft:
 
     @property
     def detects(self) -> bool:
-        """Whether it finds things, and needs no subject."""
+        """Whether the node is a detector, which needs no subject."""
         task = self.settings.get('task')
         return task is not None and task.value == 'detection'
 
 
 @value
 class RobotDraft:
-    """One robot, with the settings for all robots merged under its own."""
+    """One robot, with its own settings merged over the common ones."""
 
     name: Setting
     namespace: Setting
@@ -72,8 +72,9 @@ class SwarmDraft:
     """
     The whole file.
 
-    :param common: what is said for all robots, as if it were a robot.
-    :param unread: places whose value is wrong and was said to be; they are not missing.
+    :param common: the settings for all robots, in the form of one robot.
+    :param unread: paths of invalid values that are already reported and must not be reported as
+        missing.
     """
 
     name: str

@@ -1,9 +1,9 @@
 """
-Starts several Python programs for the price of one import.
+Fork server that starts several Python programs while importing their modules only once.
 
-A clean process imports what all nodes need, and forks each of them. Whoever asked becomes the
-parent of the new process, which has its own environment, output, session and command line. Nothing
-here is needed for a program to run: where a fork fails, it can be started as any other.
+A clean process imports the modules that all nodes need, then forks each node. The requesting
+process becomes the parent of the new one, which has its own environment, output, session and
+command line. This is only an optimization: if a fork fails, the program can be started normally.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ import threading
 _PR_SET_CHILD_SUBREAPER = 36
 _PR_GET_CHILD_SUBREAPER = 37
 _REPLY_BYTES = 32
-# For the imports on a machine that is busy, s.
+# Timeout that allows for the imports on a busy machine, s.
 _PATIENCE = 60.0
-# A process can show a command line no longer than the one that it was started with.
+# A process title cannot be longer than the original command line.
 _TITLE_CHARACTERS = 8_192
 _PROGRAM = 'from swarm_consensus.composition.forked import serve; serve(%d)()'
 
-# Being the parent of orphans is a matter of the whole process.
+# The subreaper flag is process-wide, so changes to it need a lock.
 _adoption = threading.Lock()
 
 
-# With fewer programs the imports take longer than they would side by side.
+# With fewer programs, importing in parallel processes is faster.
 _PROGRAMS_MIN = 3
 
 
@@ -43,14 +43,14 @@ def can_be_forked(arguments: Sequence[str]) -> bool:
 
 @contextmanager
 def server_for(commands: Iterable[Sequence[str]]) -> Iterator[ForkServer | None]:
-    """Give a fork server to start these commands; None where it would save nothing."""
+    """Provide a fork server for these commands, or None if it would save no time."""
     if sum(map(can_be_forked, commands)) < _PROGRAMS_MIN:
         yield None
         return
     try:
         server = ForkServer()
     except OSError:
-        yield None  # whoever starts the programs themselves says what is wrong
+        yield None  # starting the programs directly will report the error
         return
     with server:
         yield server
@@ -58,10 +58,10 @@ def server_for(commands: Iterable[Sequence[str]]) -> Iterator[ForkServer | None]
 
 class ForkedProcess:
     """
-    A process that a fork server has started, and that is a child of this one.
+    A child of this process that a fork server has started.
 
-    :ivar stdout: what it writes to stdout and stderr.
-    :ivar returncode: as of `subprocess.Popen`.
+    :ivar stdout: the combined stdout and stderr of the process.
+    :ivar returncode: as in `subprocess.Popen`.
     """
 
     def __init__(self, pid: int, output: int) -> None:
@@ -70,7 +70,7 @@ class ForkedProcess:
         self.returncode: int | None = None
 
     def wait(self) -> int:
-        """Wait for its end and return the exit code (negative: the signal)."""
+        """Wait for the process to exit and return its exit code (negative for a signal)."""
         if self.returncode is None:
             self.returncode = os.waitstatus_to_exitcode(os.waitpid(self.pid, 0)[1])
         return self.returncode
@@ -78,11 +78,11 @@ class ForkedProcess:
 
 class ForkServer:
     """
-    The process that forks; a context manager that ends it. What it has started runs on.
+    Context manager for the forking process; the programs it starts keep running after exit.
 
-    :param variables: further ones for the server itself, as PYTHONPATH for its imports.
-    :ivar pid: its process id.
-    :raises OSError: it cannot be started.
+    :param variables: additional environment variables for the server, such as PYTHONPATH.
+    :ivar pid: process id of the server.
+    :raises OSError: the server cannot be started.
     """
 
     def __init__(self, variables: Mapping[str, str] | None = None) -> None:
@@ -105,7 +105,7 @@ class ForkServer:
         self.close()
 
     def close(self) -> None:
-        """End it."""
+        """Stop the server."""
         self._socket.close()
         self._process.kill()
         self._process.wait()
@@ -121,9 +121,9 @@ class ForkServer:
         Start a program; it is killed when this process dies.
 
         :param arguments: see `can_be_forked`.
-        :param environment: the whole of it.
+        :param environment: the complete environment of the program.
         :param signals_wait: as in `child_process.Command`.
-        :raises OSError: the server is gone, or the system does not let it; nothing was started.
+        :raises OSError: the server has exited or the system refused; nothing was started.
         """
         request = {
             'arguments': list(arguments),
@@ -136,7 +136,7 @@ class ForkServer:
         their_go, go = os.pipe()
         try:
             pid = self._fork(json.dumps(request).encode(), [their_output, their_go])
-            # It begins only once it is a child of ours, and ends by itself where it is not.
+            # Verify that it is our child before letting it run; otherwise it exits by itself.
             os.waitid(os.P_PID, pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
             os.write(go, b'.')
         except OSError:
@@ -153,7 +153,7 @@ class ForkServer:
                 socket.send_fds(self._socket, [request], descriptors)
                 reply = self._socket.recv(_REPLY_BYTES)
         except OSError:
-            # A late reply would be taken for that to the next request.
+            # A late reply would be mistaken for the reply to the next request.
             self._socket.close()
             raise
         if not reply:
@@ -164,9 +164,9 @@ class ForkServer:
 @contextmanager
 def _adopting() -> Iterator[None]:
     """
-    Become the parent of processes below this one whose own parent ends meanwhile.
+    Temporarily become a subreaper, which adopts orphaned descendants.
 
-    :raises OSError: the system does not let us.
+    :raises OSError: the system does not allow it.
     """
     with _adoption:
         before = ctypes.c_int()

@@ -1,8 +1,8 @@
 """
-What runs inside a fork server: the imports, and the way from a fork to the program it is to be.
+Code that runs inside the fork server: preloads modules and turns each fork into a program.
 
-Rules: no thread and no library of ROS before a fork. Threads are not copied, and these libraries
-start some as soon as they are loaded.
+No thread may be started and no ROS library loaded before a fork. Threads are not copied, and these
+libraries start threads as soon as they are loaded.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from swarm_consensus.composition import middleware
 _PR_SET_PDEATHSIG = 1
 _REQUEST_BYTES = 1 << 20
 
-# What nodes need and that loads nothing of ROS but generated Python.
+# Modules that nodes need and that load no ROS code other than generated Python.
 PRELOADED = (
     'swarm_consensus.runtime.robot',
     'swarm_consensus.runtime.driver',
@@ -48,7 +48,7 @@ PRELOADED = (
     'rcl_interfaces.msg',
     'rcl_interfaces.srv',
     'rosgraph_msgs.msg',
-    # Types are loaded by it, and it imports the generator of interfaces.
+    # Used to load message types; it also imports the interface generator.
     'rosidl_generator_py',
     'service_msgs.msg',
     'std_msgs.msg',
@@ -60,16 +60,16 @@ PRELOADED = (
 
 def serve(descriptor: int) -> Callable[[], object]:
     """
-    Fork a process for each request, until whoever asks is gone.
+    Fork a process for each request, until the client disconnects.
 
-    :param descriptor: of the socket.
-    :return: in each fork, what it has to run; in the server itself, nothing to do.
+    :param descriptor: file descriptor of the request socket.
+    :return: in each fork, the program to run; in the server, a no-op.
     """
-    # What is imported stays; searching it for garbage takes a tenth of the time.
+    # Imported objects are permanent, and collecting them would take a tenth of the time.
     gc.disable()
     for name in PRELOADED:
         importlib.import_module(name)
-    # It looks through all that is installed, once a process.
+    # Do this before forking, since it scans all installed packages once per process.
     middleware.use_profile({})
     gc.freeze()
     with socket.socket(fileno=descriptor) as requests:
@@ -83,16 +83,16 @@ def serve(descriptor: int) -> Callable[[], object]:
             for each in descriptors:
                 os.close(each)
             requests.send(process)
-    # What was imported stays, so it is looked at in no search for garbage, and copied less.
+    # The imported objects are frozen, so collections skip them and copy fewer pages.
     gc.enable()
     return _become(json.loads(data), *descriptors)
 
 
 def _fork() -> bytes | None:
     """
-    Fork a process in a session of its own; return its id here (empty: it failed), None there.
+    Fork into a new session; return the PID in the parent (empty on failure), None in the child.
 
-    The process between the two ends at once, so that whoever adopts orphans becomes the parent.
+    The intermediate process exits immediately, so that the subreaper becomes the parent.
     """
     told, tell = os.pipe()
     between = os.fork()
@@ -115,18 +115,18 @@ def _fork() -> bytes | None:
 
 
 def _become(request: dict[str, Any], output: int, go: int) -> Callable[[], object]:
-    """Take over what a new process would have been given, and return the program."""
+    """Set up the fork like a newly started process, and return the program to run."""
     if not os.read(go, 1):
-        sys.exit(0)  # whoever asked is gone, or does not want it
+        sys.exit(0)  # the client has exited or cancelled the start
     os.close(go)
     for descriptor in (1, 2):
         os.dup2(output, descriptor)
     os.close(output)
-    # Those of the server know what it writes to, which may be a file and so can be sought in.
+    # The server's streams cache properties of its own output, such as being seekable.
     sys.stdout = _writer(1, like=sys.stdout)
     sys.stderr = _writer(2, like=sys.stderr)
     ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
-    if os.getppid() != request['parent']:  # it died before the line above
+    if os.getppid() != request['parent']:  # the parent died before the prctl call
         os.kill(os.getpid(), signal.SIGKILL)
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.pthread_sigmask(signal.SIG_SETMASK, request['blocked'])
@@ -141,16 +141,16 @@ def _become(request: dict[str, Any], output: int, go: int) -> Callable[[], objec
 
 
 def _writer(descriptor: int, like: TextIO) -> TextIO:
-    """Return stdout or stderr as Python makes it with PYTHONUNBUFFERED."""
+    """Return a stdout or stderr stream as Python creates it with PYTHONUNBUFFERED."""
     raw = io.FileIO(descriptor, 'w', closefd=False)
     return io.TextIOWrapper(raw, like.encoding, like.errors, write_through=True)
 
 
 def _show_as(arguments: Sequence[str]) -> None:
-    """Have `ps` and the like show a command line, as far as there is room for it."""
+    """Set the command line that `ps` shows, truncated to the available space."""
     status = Path('/proc/self/stat').read_text()
-    # Fields 48 and 49 of all: where the command line begins and ends in memory. The name, the
-    # second one, may hold anything.
+    # Fields 48 and 49 are the start and end of the command line in memory. Field 2, the name, may
+    # contain any character.
     begin, end = map(int, status.rpartition(')')[2].split()[45:47])
     room = end - begin - 1
     text = b'\0'.join(map(os.fsencode, arguments))[:room]

@@ -1,8 +1,8 @@
 """
-The layout with which Foxglove shows a swarm, in the form that Foxglove itself exports.
+Foxglove layout for a swarm, in Foxglove's own export format.
 
-Topics are named one by one there, so a layout is of one swarm.yaml. What a person chooses in it are
-variables: the subject, the label whose likelihood is drawn, the class of traffic.
+A layout lists topics individually, so it is specific to one swarm.yaml. Variables let the user
+choose the subject, the label whose likelihood is plotted, and the traffic class.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
 from swarm_consensus.protocols.json_text import json_text
 
 Panel = dict[str, Any]
-# By name of a panel what it is set to; by the place of each on the screen, a tree of halves.
+# Panel settings by panel name, and a binary tree of their positions on screen.
 Layout = dict[str, Any]
 
 SPACE = '3D!swarm'
@@ -33,7 +33,7 @@ CLASSES = 5  # as in msg/Frame.msg
 
 
 def foxglove_layout(swarm: Swarm) -> Layout:
-    """Return the layout of a swarm; the first robot is the one whose words are shown in full."""
+    """Return the layout of a swarm; the raw message panels show the first robot."""
 
     def topics(key: str) -> list[tuple[str, str]]:
         return [(r.name, resolved(key, r.namespace, swarm.topics)) for r in swarm.robots]
@@ -107,7 +107,7 @@ def foxglove_json(swarm: Swarm) -> str:
 
 
 def _labels_max(swarm: Swarm) -> int:
-    """Return how many labels the subject that has most of them has; 1: none has any."""
+    """Return the largest number of labels of any subject, at least 1."""
     counts = [1]
     for policy in swarm.subjects.values():
         labels = policy.get('labels', [])

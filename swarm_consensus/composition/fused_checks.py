@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of how evidence spreads will do together."""
+"""Consistency checks of the evidence gossip settings in swarm.yaml."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.decision.types import Gossip, Level
 
 
 def _word(draft: SwarmDraft, subject: SubjectDraft, key: str) -> str | None:
-    """Return a setting of a subject, or its default; None where it is written wrongly."""
+    """Return a subject's setting or its default; None if the setting is invalid."""
     setting = subject.settings.get(key)
     if setting is not None:
         return text(setting)

@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of velocity gates will do."""
+"""Checks of the velocity gate settings in swarm.yaml."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.composition.problems import Problem
 
 
 def _somebody_has_a_gate(draft: SwarmDraft) -> Iterator[Problem]:
-    """See to it that nobody relies on a gate that does not run."""
+    """Report gate settings that have no effect because no gate is enabled."""
     settings = [setting for robot in draft.robots for setting in robot.gate.values()]
     if settings and not any(GATE_ENABLED.name in robot.gate for robot in draft.robots):
         first = min(settings, key=lambda setting: setting.line)

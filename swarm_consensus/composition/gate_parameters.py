@@ -7,10 +7,10 @@ from typing import Any
 
 from swarm_consensus.composition.parameter import Parameter
 
-# Shorter silence would take a busy computer for a dead node.
+# A shorter timeout would mistake a busy computer for a dead node.
 SILENCE_S_MIN = 0.3
 
-# In swarm.yaml alone.
+# Exists only in swarm.yaml; it is not a node parameter.
 GATE_ENABLED = Parameter(
     'enabled', False, 'Run `velocity_gate` between the controller and the base of each robot.'
 )

@@ -1,8 +1,8 @@
 """
-Looks into the ROS 2 parameter files of a command line, for people to find what is wrong in them.
+Inspects the ROS 2 parameter files on a command line to help users find errors in them.
 
-ROS reads the files. It says neither where a value stands nor, in many cases, why it takes none; and
-some of what editors and people leave in a file it takes for a part of a value, without a word.
+ROS reads the files itself, but it does not report where a value is defined and often not why it
+rejects one. It also silently includes some stray characters and typos in a value.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from swarm_consensus.protocols.typed_text import INVISIBLE, SPACES, plain
 
 _PARAMETERS = 'ros__parameters'
 _ODD = re.compile(f'[{INVISIBLE}{SPACES}]')
-# "Couldn't parse params file: '--params-file FILE'. Error: REASON at line 3, at SOURCE"
+# Matches "Couldn't parse params file: '--params-file FILE'. Error: REASON at line 3, at SOURCE"
 _SAID = re.compile(r"'--params-file (.+?)'\. Error: (.+?)(?: (?:at|near) line (\d+))?(?:, at /|$)")
 _CURES = {
     'No value': '; write one, or delete the line',
     'Cannot have a value before': '; parameters stand below `ros__parameters:`',
 }
-# Whole numbers that ROS takes for octal ones.
+# Integers that ROS parses as octal.
 _OCTAL = re.compile(r'[-+]?0[0-7]+')
 
 
@@ -40,7 +40,7 @@ def why_unreadable(said: str) -> str:
     """
     Return why ROS cannot read a parameter file, with file and line.
 
-    :param said: what ROS says of it.
+    :param said: the error message from ROS.
     """
     found = _SAID.search(said)
     if found is None:
@@ -60,10 +60,10 @@ def why_unreadable(said: str) -> str:
 
 class GivenParameters:
     """
-    Where the parameters of one node stand in the files of a command line.
+    Locations of one node's parameters in the files named on a command line.
 
-    :param full_name: of the node, with its namespace.
-    :param arguments: the command line. What it gives itself counts, whatever files say.
+    :param full_name: name of the node, including its namespace.
+    :param arguments: the command line; its own parameters override those in files.
     """
 
     def __init__(self, full_name: str, arguments: Sequence[str]) -> None:
@@ -76,18 +76,18 @@ class GivenParameters:
             self._found.update(found)
         for option, argument in zip(arguments, arguments[1:], strict=False):
             if option in ('-p', '--param'):
-                # With the name of the node in front, or without.
+                # The parameter name may be prefixed with the node name.
                 self._found.pop(argument.partition(':=')[0].rpartition(':')[2], None)
 
     def place(self, name: str) -> str:
-        """Return `file:line: ` of a parameter; '' where it stands in no file."""
+        """Return a parameter's location as `file:line: `, or '' if it is not in a file."""
         if name not in self._found:
             return ''
         file, node = self._found[name]
         return f'{file}:{node.start_mark.line + 1}: '
 
     def misread(self, name: str, value: object) -> str:
-        """Return what ROS took for a part of a value though nobody means it; '' if nothing."""
+        """Describe how ROS misread a value in a file, or return '' if it did not."""
         if name not in self._found:
             return ''
         _, node = self._found[name]
@@ -97,7 +97,7 @@ class GivenParameters:
             if not isinstance(one, yaml.ScalarNode):
                 continue
             odd = _ODD.search(read) if isinstance(read, str) and read != one.value else None
-            # A space in quotes may be meant.
+            # A space inside quotes may be intentional.
             if odd and (not one.style or odd[0] in INVISIBLE):
                 return f'{name} has {_named(odd[0])}; type the line again'
             if not one.style and (slip := mistyped(one.value, one is not node)):
@@ -108,7 +108,7 @@ class GivenParameters:
         return ''
 
     def absence(self) -> str:
-        """Return a hint for one who misses a parameter: files that have none for the node."""
+        """Return a hint for a missing parameter, naming the files that have none for this node."""
         if not self._strangers:
             return ''
         return f' ({", ".join(self._strangers)} has nothing for this node)'
@@ -122,11 +122,11 @@ def _named(character: str) -> str:
 
 
 def _parameters(file: str, full_name: str) -> Iterator[tuple[str, yaml.Node]]:
-    """Return the parameters of a node in a file, each as `a.b.c`; those that count last."""
+    """Yield a node's parameters in a file, named as `a.b.c`; later ones take precedence."""
     try:
         root = compose(plain(read_text(Path(file), file)))
     except (SwarmFileError, yaml.YAMLError, RecursionError):
-        return  # ROS has read it, in its way
+        return  # ROS has parsed the file by its own rules
     for path, node in _leaves(root, ()):
         if _PARAMETERS in path:
             at = path.index(_PARAMETERS)
@@ -147,7 +147,7 @@ def _leaves(
 
 
 def _pattern(names: Sequence[str]) -> re.Pattern[str]:
-    """Return what a section is for: `/**` is any number of names, and `*` is one."""
+    """Return a regex for a section's nodes: `/**` matches any number of names, `*` one."""
     parts = [part for name in names for part in name.split('/') if part]
     any_of = {'**': '(/[^/]+)*', '*': '/[^/]+'}
     return re.compile(''.join(any_of.get(part, '/' + re.escape(part)) for part in parts))

@@ -1,4 +1,4 @@
-"""What a name of the ROS graph is: `topics.py` and `services.py` declare those of the nodes."""
+"""Types that describe ROS graph names; `topics.py` and `services.py` declare the names."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.protocols.values import value
 
 
 class Kind(Enum):
-    """What stands behind a name."""
+    """Kind of interface that a name refers to."""
 
     TOPIC = 'topic'
     SERVICE = 'service'
@@ -16,7 +16,7 @@ class Kind(Enum):
 
 
 class End(Enum):
-    """What a node has at a name; the value is what `qos_overrides` calls it, where it does."""
+    """A node's endpoint type at a name; the value is its `qos_overrides` term, if any."""
 
     PUBLISHER = 'publisher'
     SUBSCRIPTION = 'subscription'
@@ -27,14 +27,14 @@ class End(Enum):
 @value
 class Name:
     """
-    A name of the ROS graph.
+    A name in the ROS graph.
 
-    :param key: how swarm.yaml calls it, under `topics`.
+    :param key: key under `topics` in swarm.yaml.
     :param name: the name in the node: relative to the robot's namespace, absolute, or `~/` and
         relative to the node.
-    :param ends: what each executable has there.
+    :param ends: the endpoint type that each executable has at this name.
     :param overridable: whether its QoS can be set.
-    :param shared: all robots meet there, so it has one name for all.
+    :param shared: whether all robots use the same name to communicate.
     """
 
     key: str

@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of its agent nodes will do."""
+"""Checks of the agent node settings in swarm.yaml."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _DEFAULTS = {each.name: each.default for each in (*SUBJECT_PARAMETERS, *JUDGE_PA
 
 
 def _problem(name: str, given: str) -> str:
-    """Return why a parameter will not do, without showing it: it may be a key."""
+    """Return why a parameter is invalid, without quoting it, since it may be an API key."""
     try:
         if name == 'endpoint':
             chat_url(given)
@@ -46,7 +46,7 @@ def _endpoints_can_be_asked(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
-    """See to it that an answer still counts when the next one comes."""
+    """Check that an answer does not expire before the next one arrives."""
     subjects = {text(subject.name): subject for subject in draft.subjects}
     told = set()
     for robot in draft.robots:
@@ -68,7 +68,7 @@ def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _age_limit(subject: SubjectDraft) -> tuple[str, float]:
-    """Return what ends the use of evidence on a subject, and after how many s; 0: nothing does."""
+    """Return the setting that expires a subject's evidence, and its value in s (0 for never)."""
     age_max_s = _number(subject.settings.get('evidence_age_max'), 'evidence_age_max')
     deadline_s = _number(subject.settings.get('deadline'), 'deadline')
     level, gossip, quorum = (
@@ -76,7 +76,7 @@ def _age_limit(subject: SubjectDraft) -> tuple[str, float]:
         for name in ('level', 'gossip', 'quorum')
         for setting in [subject.settings.get(name)]
     )
-    # Otherwise the round would be over before another robot has an answer.
+    # Here the deadline must be long enough for other robots to answer too.
     together = level != 'agreed' and gossip == 'exact' and quorum != '1'
     if together and not 0.0 < age_max_s <= deadline_s:
         return 'deadline', deadline_s
@@ -90,13 +90,13 @@ def _number(setting: Setting | None, name: str) -> float:
 
 
 def _follows_frames(node: InferenceDraft) -> bool:
-    """Return whether a node names a subject for each object that it sees."""
+    """Return whether a node uses a separate subject for each object that it sees."""
     setting = node.settings.get('subject_from')
     return setting is not None and setting.value == 'frame_id'
 
 
 def _one_model_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
-    """Of a robot only the newest belief on a subject counts."""
+    """Check that a robot has one model per subject, since only its newest belief counts."""
     told = set()
     for robot in draft.robots:
         taken = {

@@ -1,4 +1,4 @@
-"""What swarm.yaml says of the endpoint of a language model, judged; no key is ever shown."""
+"""Validation of a language model's endpoint settings; errors never reveal an API key."""
 
 from __future__ import annotations
 
@@ -8,18 +8,17 @@ from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 CHAT = '/chat/completions'
-# What the endpoint is asked is the node's own.
+# Request fields that the node sets itself and the user cannot override.
 OWN_FIELDS = ('messages', 'stream', 'n')
 _VARIABLE = re.compile(r'[A-Za-z_]\w*', re.ASCII)
 
 
 def chat_url(endpoint: str) -> str:
     """
-    Return the URL of chat completions of an OpenAI-compatible API.
+    Return the chat completions URL of an OpenAI-compatible API.
 
-    :param endpoint: such as `http://127.0.0.1:8080/v1`; without a path `/v1` is meant.
-    :raises ValueError: it is no URL that can be asked; the text does not show it, as it may have a
-        password in it.
+    :param endpoint: base URL such as `http://127.0.0.1:8080/v1`; the path defaults to `/v1`.
+    :raises ValueError: the URL is invalid; the message omits it, since it may contain a password.
     """
     try:
         parts = urlsplit(endpoint)
@@ -40,10 +39,10 @@ def chat_url(endpoint: str) -> str:
 
 def request_fields(text: str) -> dict[str, Any]:
     """
-    Return the fields that the user puts into each request.
+    Parse the user's additional request fields.
 
-    :param text: a JSON object; empty: none.
-    :raises ValueError: it is none, or has what the node must say itself.
+    :param text: a JSON object, or '' for no fields.
+    :raises ValueError: the text is not a JSON object, or contains a field that the node sets.
     """
     try:
         fields = json.loads(text or '{}')
@@ -58,7 +57,7 @@ def request_fields(text: str) -> dict[str, Any]:
 
 
 def variable_problem(name: str) -> str:
-    """Return what is wrong with the name of an environment variable; '': nothing."""
+    """Return why an environment variable name is invalid, or '' if it is valid."""
     if not name or _VARIABLE.fullmatch(name):
         return ''
     return 'must be the name of an environment variable; the key itself must not stand here'

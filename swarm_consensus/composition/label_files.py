@@ -1,4 +1,4 @@
-"""Labels that swarm.yaml does not list itself: from a `labels_file`, or from the model."""
+"""Loads labels that are not listed in swarm.yaml from a `labels_file` or from the model."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
 
 KEY = 'labels_file'
-# Where swarm.yaml has labels.
+# Sections of swarm.yaml that can contain labels.
 _SECTIONS = ('subjects', 'inference', 'robots')
 
 
 def read_labels(path: Path) -> list[str]:
     """
-    Return the labels of a file, in order; empty lines at its end do not count.
+    Return the labels in a file, in order, ignoring trailing empty lines.
 
-    :raises ValueError: with what is wrong with the file.
+    :raises ValueError: the file is missing or invalid.
     """
     problem = missing(path)
     if problem:
@@ -35,10 +35,10 @@ def read_labels(path: Path) -> list[str]:
 
 class LabelFiles:
     """
-    Puts labels from files into the tree of a swarm.yaml, so that they are judged as any others.
+    Inserts labels from files into the swarm.yaml tree, so they are validated like inline ones.
 
-    :param folder: the folder of swarm.yaml.
-    :ivar unread: places of labels that could not be read.
+    :param folder: the directory of swarm.yaml.
+    :ivar unread: paths of the labels that could not be read.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -57,7 +57,7 @@ class LabelFiles:
         return replace(tree, fields=tuple(fields))
 
     def with_model_labels(self, draft: SwarmDraft) -> SwarmDraft:
-        """Return the draft in which subjects without labels have those of their classifiers."""
+        """Return the draft with missing subject labels taken from the subjects' classifiers."""
         subjects = tuple(self._from_models(draft, subject) for subject in draft.subjects)
         return replace(draft, subjects=subjects, unread=draft.unread | self.unread)
 
@@ -85,7 +85,7 @@ class LabelFiles:
             if node.detects or about is None or model is None:
                 continue
             if serving(names, text(about)) == text(subject.name):
-                # The check of all files reports a path that cannot be resolved.
+                # An unresolvable path is reported by the general file check.
                 with contextlib.suppress(ValueError):
                     files.append(resolve(text(model), self._folder))
         return [file for file in dict.fromkeys(files) if not missing(file)]
@@ -101,7 +101,7 @@ class LabelFiles:
             if field.key != KEY or not isinstance(field.value, Text):
                 fields.append(replace(field, value=self._walk(field.value, f'{path}.{field.key}')))
             elif not field.value.text:
-                continue  # the default: there is none
+                continue  # empty is the default and means no file
             elif tree.get('labels') is not None:
                 message = f'{path} has `labels` and `{KEY}`; leave one of them out'
                 self.problems.append(Problem(field.line, message))
@@ -124,13 +124,13 @@ class LabelFiles:
 
 def _recorded_labels(models: list[Path], draft: SwarmDraft) -> tuple[str, ...]:
     """
-    Return the labels that the classifiers of one subject record; () if none does.
+    Return the labels stored in a subject's classifier models, or () if there are none.
 
     :raises ModelError: they are invalid, differ between the models, or are too many.
     """
     if not models:
         return ()
-    # Most swarm files never need the readers of model files.
+    # Imported late, since most swarm files never need the model readers.
     from swarm_consensus.inference.exported import classifier_labels
 
     found = {labels: model for model in models if (labels := classifier_labels(model))}

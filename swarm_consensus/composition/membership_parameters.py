@@ -1,4 +1,4 @@
-"""The parameters of consensus_node for who is in the swarm and alive, each declared once."""
+"""The membership and liveness parameters of consensus_node, each declared once."""
 
 from __future__ import annotations
 

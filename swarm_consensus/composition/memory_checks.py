@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of memories will do."""
+"""Checks of the memory settings in swarm.yaml."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarm_consensus.composition.problems import Problem, did_you_mean, listed
 
 
 def _somebody_remembers(draft: SwarmDraft) -> Iterator[Problem]:
-    """See to it that nobody relies on rules for what is not there."""
+    """Report memory rules that have no effect because `memory` is not enabled."""
     settings = [setting for kind in draft.memories.values() for setting in kind.values()]
     if settings and not any('memory' in robot.consensus for robot in draft.robots):
         message = 'memories: have no effect without `consensus: {memory: true}`'
@@ -17,7 +17,7 @@ def _somebody_remembers(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _friends_are_robots(draft: SwarmDraft) -> Iterator[Problem]:
-    """See to it that a slip keeps no memories from those who are meant."""
+    """Check the names in `shared_with`, since a typo would withhold memories from a robot."""
     known = [text(robot.name) for robot in draft.robots]
     for kind in draft.memories.values():
         friends = kind.get('shared_with')

@@ -1,7 +1,7 @@
 """
-The settings of what a robot remembers, each declared once.
+The parameters of a robot's memories, each declared once.
 
-Those of one kind of memories a node has as `memory.<kind>.<key>`.
+The settings for one kind of memory are node parameters named `memory.<kind>.<key>`.
 """
 
 from __future__ import annotations
@@ -74,5 +74,5 @@ MEMORY_KIND_PARAMETERS: tuple[Parameter, ...] = (
 
 
 def memory_parameter_name(kind: str, key: str) -> str:
-    """Return the name under which consensus_node has a rule for a kind of memories."""
+    """Return the consensus_node parameter name of a rule for one kind of memory."""
     return f'memory.{kind}.{key}'

@@ -1,4 +1,4 @@
-"""The environment that keeps a swarm's DDS traffic where swarm.yaml wants it."""
+"""DDS environment variables and profiles that implement the network settings of swarm.yaml."""
 
 from __future__ import annotations
 
@@ -20,74 +20,75 @@ _RANGES = {
     'system_default': 'SYSTEM_DEFAULT',
 }
 _LOOPBACK = '127.0.0.1'
-# Fast DDS 3 (Kilted and later) and Fast DDS 2 (Jazzy) look for their profiles under these. Version
-# 3 still loads what stands under the old name too, and complains of everything that comes twice.
+# Profile variables of Fast DDS 3 (Kilted and later) and Fast DDS 2 (Jazzy). Version 3 also loads
+# the file under the old name, and warns about every duplicate.
 FASTDDS_PROFILES = ('FASTDDS_DEFAULT_PROFILES_FILE', 'FASTRTPS_DEFAULT_PROFILES_FILE')
 _BUILTIN = 'FASTDDS_BUILTIN_TRANSPORTS'
-# A transport that no swarm.yaml names: what rmw_fastrtps makes of LOCALHOST, less shared memory.
+# Internal transport, not available in swarm.yaml: rmw_fastrtps's LOCALHOST without shared memory.
 _LOCALHOST_UDP = 'localhost_udp'
-# A unicast locator keeps Fast DDS from listening to multicast, and a peer from sending it.
+# A unicast locator disables multicast reception in Fast DDS; an initial peer disables multicast
+# sending.
 _ASK_THIS_HOST = (
     '        <metatrafficUnicastLocatorList><locator/></metatrafficUnicastLocatorList>\n'
     '        <initialPeersList>\n'
     f'          <locator><udpv4><address>{_LOOPBACK}</address></udpv4></locator>\n'
     '        </initialPeersList>\n'
 )
-# What Fast DDS 3 and 2 read in the working directory, without being told.
+# Profile files that Fast DDS 3 and 2 load automatically from the working directory.
 _FASTDDS_DEFAULTS = ('DEFAULT_FASTDDS_PROFILES.xml', 'DEFAULT_FASTRTPS_PROFILES.xml')
-# For a process that nobody composed: `swarm`, clients, nodes by `ros2 run`. The second is for one
-# that has ROS_STATIC_PEERS.
+# Profiles for processes started outside the composition: `swarm`, clients and `ros2 run` nodes. The
+# second applies if ROS_STATIC_PEERS is set.
 PROFILE = Path(__file__).with_name('fastdds_profile.xml')
 PEERS_PROFILE = Path(__file__).with_name('fastdds_profile_peers.xml')
 _KILTED_RCLPY = 9  # major version
-# While the kernel asks a silent neighbour for its link address, some 3 s long and then anew, it
-# keeps datagrams for it (`unres_qlen_bytes`, as much as a send buffer has by default) and counts
-# them against the buffer of the socket that serves all. Two robots out of reach and DDS stands
-# still in `sendmsg`, for those in reach too: https://github.com/ros2/rmw_fastrtps/issues/609. With
-# this much, of which the kernel grants net.core.wmem_max and doubles it, there is room for 157.
+# While the kernel resolves the link address of an unreachable neighbour (about 3 s per attempt,
+# repeatedly), it queues datagrams for it (`unres_qlen_bytes`, the default send buffer size) and
+# charges them to the shared socket's buffer. With two robots out of range, DDS then blocks in
+# `sendmsg`, even for reachable peers: https://github.com/ros2/rmw_fastrtps/issues/609. This size,
+# which the kernel caps at net.core.wmem_max and doubles, is enough for 157 robots.
 SEND_BUFFER_BYTES = 16 << 20
-# DDS says every 3 s (Fast DDS) or 8 s (Cyclone DDS) that a participant is there, which is how those
-# find each other again that were out of reach for longer than a lease. Robots say it more often.
-# Fast DDS says it once to all and once to each that it knows, 600 bytes each time.
+# DDS announces a participant every 3 s (Fast DDS) or 8 s (Cyclone DDS), which reconnects peers that
+# were out of range for longer than a lease. Robots announce more often. Fast DDS sends 600 bytes
+# once by multicast and once to each known peer.
 ANNOUNCEMENT_S_MIN = 1.0
-# On one host they say it more often still. A newcomer of Fast DDS announces itself before it reads
-# what comes in, and who knows it already does not answer a second time. Over loopback answers come
-# within that moment, so half of all clients, and of robots that begin anew, waited for what the
-# others say by themselves, up to 3 s.
+# On a single host, announce even more often. A new Fast DDS participant announces itself before it
+# reads incoming data, and peers that already know it do not reply again. On loopback the replies
+# arrive within that gap, so half of all clients and restarted robots would wait up to 3 s for the
+# next periodic announcement.
 ANNOUNCEMENT_S_MIN_LOCALHOST = 0.3
 ANNOUNCEMENT_S_MAX = 3.0
 ANNOUNCEMENT_S_EACH = 0.1
-# So the announcements of Fast DDS grow with the square of the swarm. On a network the period is
+# Fast DDS announcements grow quadratically with the swarm size. On a network, the period is
 # stretched to keep them at this rate. Larger swarms use multicast instead, although Wi-Fi does not
-# repeat it: a longer period would keep clients waiting, and come too close to the lease of 20 s.
+# retransmit it: a longer period would delay clients and come too close to the 20 s lease.
 ANNOUNCEMENTS_PER_S = 100
 UNICAST_ROBOTS_MAX = 16
 UNICAST_ANNOUNCEMENT_S_MAX = 4.0
 # A leader gets frames from all robots at once, and all topics share one socket. The default buffer
 # holds about 90 full packets. The kernel grants at most net.core.rmem_max.
 RECEIVE_BUFFER_BYTES = 4 << 20
-# Where a host of `static_peers` has a node, DDS can only guess: it announces itself to the ports of
-# the first so many. Fast DDS asks 4 by itself, which are taken where a robot has drivers, and then
-# robots never meet. Each announcement takes 18 kB per peer, so there they are made no more often
-# than Fast DDS makes them by itself: 6 kB/s.
+# DDS does not know which ports a `static_peers` host uses, so it announces itself to those of the
+# first N participants. The Fast DDS default of 4 can be used up by a robot's drivers, and then
+# robots never connect. Each announcement takes 18 kB per peer, so the default Fast DDS period is
+# kept in this case: 6 kB/s.
 PEER_PARTICIPANTS = 32
 _LIMITS = ('core/wmem_max', 'ipv4/neigh/default/unres_qlen_bytes')
 _SYSCTL = Path('/proc/sys/net')
 
-# With LOCALHOST, Fast DDS finds no more participants of a host than these: it asks their ports in
-# turn, and the rest never hear of each other.
+# With LOCALHOST, Fast DDS discovers at most this many participants per host, because it probes only
+# their ports. Any further ones never discover each other.
 LOCALHOST_PARTICIPANTS_MAX = 32
-# What ROS takes where nothing is said.
+# The default middleware of ROS.
 _ROS_DEFAULT = 'rmw_fastrtps_cpp'
 
 
 def without_shared_memory(network: Network) -> Network:
     """
-    Return the network of a node that takes no pictures: on UDP alone, unless the user has chosen.
+    Return the network for a node without image input: UDP only, unless the user chose a transport.
 
-    If a process is killed while it reads from shared memory, whoever sends to it next can spin for
-    ever (https://github.com/eProsima/Fast-DDS/issues/6484). A crashed driver or tool must not take
-    the robot out of its swarm, nor hold up its `velocity_gate`.
+    If a process is killed while reading from shared memory, the next sender to it can spin forever
+    (https://github.com/eProsima/Fast-DDS/issues/6484). A crashed driver or tool must not disconnect
+    the robot from its swarm or block its `velocity_gate`.
     """
     used = os.environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
     if network.middleware != 'default':
@@ -97,16 +98,16 @@ def without_shared_memory(network: Network) -> Network:
         return network
     if _reaches_out(network):
         return replace(network, transport='udp')
-    # Only rmw_fastrtps can do these, and it adds shared memory then.
+    # Only rmw_fastrtps implements these settings, and it always adds shared memory.
     if network.discovery == 'off' or network.static_peers or os.environ.get('ROS_STATIC_PEERS'):
         return network
     return replace(network, transport=_LOCALHOST_UDP)
 
 
 def asks_this_host_alone() -> bool:
-    """Whether a profile of ours does in this process what the discovery range LOCALHOST does."""
+    """Return whether this process uses our profile that emulates the LOCALHOST range."""
     named = (os.environ.get(name, '') for name in FASTDDS_PROFILES)
-    # Of a profile that cannot be read Fast DDS says so.
+    # Fast DDS itself reports an unreadable profile.
     readable = (Path(path) for path in named if os.path.isfile(path) and os.access(path, os.R_OK))
     return any(_ASK_THIS_HOST.encode() in path.read_bytes() for path in readable)
 
@@ -115,22 +116,22 @@ def environment(network: Network, robots: int = 0) -> dict[str, str]:
     """
     Return the environment variables of a node.
 
-    :param robots: of the swarm, for the node by which a robot meets the others; 0: for any other.
+    :param robots: swarm size, for the node that connects a robot to the others; 0 for other nodes.
     """
     variables = {'ROS_AUTOMATIC_DISCOVERY_RANGE': _RANGES[network.discovery]}
     if _loopback_profile(network):
-        # LOCALHOST makes rmw_fastrtps describe transports of its own, shared memory among them,
-        # whatever was asked. The profile keeps to loopback by itself, with multicast there.
+        # With LOCALHOST, rmw_fastrtps adds its own transports, including shared memory, regardless
+        # of the settings. The profile restricts traffic to loopback itself, using multicast there.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['subnet']
     elif network.transport == _LOCALHOST_UDP:
-        # Under SUBNET rmw_fastrtps would add multicast to the peer of the profile.
+        # With SUBNET, rmw_fastrtps would add multicast to the profile's initial peer.
         variables['ROS_AUTOMATIC_DISCOVERY_RANGE'] = _RANGES['system_default']
     if network.domain_id >= 0:
         variables['ROS_DOMAIN_ID'] = str(network.domain_id)
     if network.static_peers:
         variables['ROS_STATIC_PEERS'] = ';'.join(network.static_peers)
     if network.discovery != 'system_default' and os.environ.get('ROS_LOCALHOST_ONLY') == '1':
-        # Jazzy would keep to this machine by it, whatever the two above say.
+        # On Jazzy, this variable would override the discovery range and static peers.
         variables['ROS_LOCALHOST_ONLY'] = '0'
     if network.middleware != 'default':
         variables['RMW_IMPLEMENTATION'] = network.middleware
@@ -143,12 +144,12 @@ def environment(network: Network, robots: int = 0) -> dict[str, str]:
 
 def files(network: Network, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
     """
-    Return the variables that must name a file, and the text of the file.
+    Return the variables that must point to a file, each with the file's content.
 
     :param robots: as in `environment`.
-    :param hears_itself: False for a process that has no use for what it publishes itself, such as
-        consensus_node: of the frames that reach it, every third would be its own in a swarm of
-        three. A profile that the user has set is left alone where nothing else needs one.
+    :param hears_itself: False if the process does not need its own publications, like
+        consensus_node: in a swarm of three, a third of its received frames would be its own. A
+        user's profile is kept unless other settings require ours.
     """
     if network.middleware == 'rmw_cyclonedds_cpp':
         return {}
@@ -161,11 +162,11 @@ def files(network: Network, hears_itself: bool = True, robots: int = 0) -> dict[
 
 def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
     """
-    Have DDS in this process meet the robots, unless the user has a configuration.
+    Configure DDS in this process to reach the robots, unless the user has configured it.
 
-    Fast DDS does without what ROS has no use for; Cyclone DDS is kept on loopback where ROS is, as
-    it is in the robots, which it else does not find there. Both read it when the first participant
-    is made, so this stands before rclpy.init.
+    Fast DDS features that ROS does not use are disabled. If ROS is restricted to loopback, so is
+    Cyclone DDS, as on the robots; otherwise it would not find them. Both read these settings when
+    the first participant is created, so call this before rclpy.init.
     """
     if not _user_has_profile(environ):
         profile = PEERS_PROFILE if _asks_peers(environ) else PROFILE
@@ -175,8 +176,8 @@ def use_profile(environ: MutableMapping[str, str] = os.environ) -> None:
 
 
 def _asks_peers(environ: Mapping[str, str]) -> bool:
-    """Whether a profile must say how many participants of a static peer Fast DDS asks."""
-    # With LOCALHOST rmw_fastrtps says so itself, and with the other ranges it asks no peers.
+    """Return whether a profile must set how many participants to probe per static peer."""
+    # With LOCALHOST, rmw_fastrtps sets this itself; with the other ranges, it probes no peers.
     reach = environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') or 'SUBNET'
     return bool(environ.get('ROS_STATIC_PEERS')) and (
         reach.upper() == 'SUBNET' and not environ.get(_BUILTIN)
@@ -184,30 +185,30 @@ def _asks_peers(environ: Mapping[str, str]) -> bool:
 
 
 def _interface(network: Network) -> str:
-    """Return what Fast DDS has to be kept to by a profile; '': nothing."""
+    """Return the interface to which a profile must restrict Fast DDS, or ''."""
     return _LOOPBACK if _loopback_profile(network) else network.interface
 
 
 def _describes_transports(network: Network) -> bool:
-    """Whether a Fast DDS profile of ours says how datagrams are sent."""
+    """Return whether our Fast DDS profile defines the transports."""
     if _interface(network) or network.transport == _LOCALHOST_UDP:
         return True
     return _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
 
 
 def _reaches_out(network: Network) -> bool:
-    """Whether other hosts are reached, by transports that a profile of Fast DDS may describe."""
-    # With the other ranges rmw_fastrtps describes transports of its own, whatever a profile says.
+    """Return whether other hosts are reached over transports that a profile can define."""
+    # With the other ranges, rmw_fastrtps defines its own transports regardless of the profile.
     return network.discovery in ('subnet', 'system_default')
 
 
 def _stays_here(network: Network) -> bool:
-    """Whether nothing is sent to other hosts."""
+    """Return whether all traffic stays on this host."""
     return network.discovery in ('localhost', 'off') and not network.static_peers
 
 
 def _announcement_s(network: Network, robots: int) -> float:
-    """Return how often a participant is to say that it is there, s."""
+    """Return the period of a participant's discovery announcements, s."""
     if network.static_peers:
         return ANNOUNCEMENT_S_MAX
     least = ANNOUNCEMENT_S_MIN_LOCALHOST if _stays_here(network) else ANNOUNCEMENT_S_MIN
@@ -222,7 +223,7 @@ def _user_has_profile(environ: Mapping[str, str] = os.environ) -> bool:
 
 
 def _profile_variables() -> tuple[str, ...]:
-    """Return what the Fast DDS of this ROS reads; both names where no ROS is installed."""
+    """Return the profile variable of the installed Fast DDS; both if ROS is not installed."""
     try:
         major = int(version('rclpy').partition('.')[0])
     except PackageNotFoundError:
@@ -232,17 +233,17 @@ def _profile_variables() -> tuple[str, ...]:
 
 def warnings(network: Network, nodes: int, robots: int, sysctl: Path = _SYSCTL) -> list[str]:
     """
-    Return what a swarm would suffer from on this machine, each with what to change.
+    Return warnings about this machine's limits for a swarm, each with its fix.
 
-    :param nodes: that run on it.
-    :param robots: of the whole swarm.
-    :param sysctl: where the kernel tells its limits.
+    :param nodes: number of nodes on this machine.
+    :param robots: number of robots in the whole swarm.
+    :param sysctl: directory that exposes the kernel's network limits.
     """
     return [text for text in (_crowded(network, nodes), _cramped(network, robots, sysctl)) if text]
 
 
 def unasked(network: Network, environ: Mapping[str, str] = os.environ) -> str:
-    """Return what to set in a shell from which robots of this file are heard, and answer nobody."""
+    """Return a hint if this shell's middleware cannot call the robots' services, or ''."""
     theirs, ours = network.middleware, environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
     if theirs == 'default' or theirs.removesuffix('_cpp') in ours:
         return ''
@@ -253,13 +254,13 @@ def unasked(network: Network, environ: Mapping[str, str] = os.environ) -> str:
 
 
 def _cramped(network: Network, robots: int, sysctl: Path) -> str:
-    """Return what to change if robots out of reach would hold up what goes to those in reach."""
+    """Return a hint if unreachable robots could block traffic to reachable ones, or ''."""
     if _stays_here(network):
         return ''
     try:
         granted, kept = (int((sysctl / name).read_text()) for name in _LIMITS)
     except OSError:
-        # No Linux, or a container that does not tell: nothing is known.
+        # The limits are unknown outside Linux and in containers that hide them.
         return ''
     room, needed = 2 * min(granted, SEND_BUFFER_BYTES), (robots - 1) * kept
     if needed <= room or granted >= SEND_BUFFER_BYTES:
@@ -272,7 +273,7 @@ def _cramped(network: Network, robots: int, sysctl: Path) -> str:
 
 
 def _crowded(network: Network, nodes: int) -> str:
-    """Return what to change if so many nodes on one machine would not all find each other."""
+    """Return a hint if this machine has too many nodes for discovery to work, or ''."""
     at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
     if not at_risk or network.middleware == 'rmw_cyclonedds_cpp':
         return ''
@@ -285,7 +286,7 @@ def _crowded(network: Network, nodes: int) -> str:
 
 
 def _loopback_profile(network: Network) -> bool:
-    """Whether a Fast DDS profile, and not the discovery range, keeps the swarm on loopback."""
+    """Return whether a Fast DDS profile, not the discovery range, enforces loopback."""
     return (
         network.discovery == 'localhost'
         and network.transport == 'udp'
@@ -296,7 +297,7 @@ def _loopback_profile(network: Network) -> bool:
 def _cyclone(network: Network, robots: int) -> dict[str, str]:
     if network.discovery == 'localhost' and not network.static_peers:
         return {'CYCLONEDDS_URI': cyclone.loopback()}
-    # Of two values Cyclone takes the later one, so what the user has set holds.
+    # Cyclone uses the later of two values, so the user's settings take precedence.
     buffer = f'<Internal><SocketSendBufferSize max="{SEND_BUFFER_BYTES} B"/></Internal>'
     general = ''
     if network.interface:
@@ -311,7 +312,7 @@ def _cyclone(network: Network, robots: int) -> dict[str, str]:
     ours = f'<CycloneDDS><Domain>{general}{buffer}</Domain></CycloneDDS>'
     users = '' if network.interface else os.environ.get('CYCLONEDDS_URI', '')
     if users == cyclone.loopback():
-        # Of `use_profile`, in a program that is a client as well.
+        # This value was set by `use_profile`, because this program is also a client.
         users = ''
     return {'CYCLONEDDS_URI': f'{ours},{users}' if users else ours}
 
@@ -325,7 +326,7 @@ def _is_address(interface: str) -> bool:
 
 
 def _discovery(network: Network, robots: int) -> str:
-    """Return how often a participant of Fast DDS announces itself, and to whom."""
+    """Return the Fast DDS profile XML for the announcement period and destinations."""
     text = _ASK_THIS_HOST if network.transport == _LOCALHOST_UDP else ''
     if robots:
         period_s = _announcement_s(network, robots)
@@ -346,9 +347,9 @@ def _discovery(network: Network, robots: int) -> str:
 
 
 def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery: str) -> str:
-    # Fast DDS 3 asks others how their types are made, of which ROS makes no use, and now and then
-    # crashes while it does: TypeLookupManager::notify_callbacks goes through a list that another
-    # thread adds to.
+    # Fast DDS 3 queries peers for type information, which ROS does not use, and occasionally
+    # crashes doing so: TypeLookupManager::notify_callbacks iterates over a list that another thread
+    # appends to.
     wanted = {'fastdds.type_propagation': 'disabled'}
     if not hears_itself:
         wanted['fastdds.ignore_local_endpoints'] = 'true'
@@ -376,18 +377,18 @@ def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery:
 
 
 def _transports(network: Network) -> tuple[str, str]:
-    """Return the descriptors of transports, and what has a participant use them."""
+    """Return the XML of the transport descriptors, and the participant XML that uses them."""
     interface = _interface(network)
     details = ''
     if interface:
-        # Fast DDS takes interfaces only for transports that are described in a profile. Robots of
-        # one machine still find each other: the interface's own address loops back.
+        # Fast DDS accepts an interface list only for transports defined in a profile. Robots on one
+        # machine still find each other, since the interface's own address loops back.
         key = 'address' if _is_address(interface) else 'interface'
         details = (
             f'      <interfaceWhiteList><{key}>{escape(interface)}</{key}></interfaceWhiteList>\n'
         )
     if interface != _LOOPBACK and network.transport != _LOCALHOST_UDP:
-        # A robot must not wait in `sendmsg`, even where the buffer is not granted.
+        # A robot must not block in `sendmsg`, even if the kernel grants a smaller buffer.
         details += (
             f'      <sendBufferSize>{SEND_BUFFER_BYTES}</sendBufferSize>\n'
             '      <non_blocking_send>true</non_blocking_send>\n'

@@ -1,4 +1,4 @@
-"""Which names will do for swarms, robots, nodes, subjects and topics, and what to write instead."""
+"""Naming rules for swarms, robots, nodes, subjects and topics, with suggested fixes."""
 
 from __future__ import annotations
 
@@ -11,21 +11,21 @@ _TOKEN = r'[A-Za-z_][A-Za-z0-9_]*'
 
 
 class NameKind(Enum):
-    """What is named; the value is (pattern, rule in words)."""
+    """Kind of name; the value is (pattern, description of the rule)."""
 
-    # Also names of folders, so nothing that leads out of them.
+    # Also used as a directory name, so it must not allow path traversal.
     SWARM = (
         r'[A-Za-z0-9][A-Za-z0-9_.-]*',
         'letters, digits, `_`, `-` and `.`, beginning with a letter or digit',
     )
-    # A token of ROS names; also a folder.
+    # A ROS name token; also used as a directory name.
     ROBOT = (_TOKEN, 'letters, digits and `_`, not beginning with a digit')
     # Namespaces, topics, services, actions.
     PATH = (
         rf'/?{_TOKEN}(/{_TOKEN})*',
         'words of letters, digits and `_`, none beginning with a digit, joined by `/`',
     )
-    # A dot would end the name inside `subject.<name>.<key>`.
+    # No dots, since they separate the parts of `subject.<name>.<key>`.
     SUBJECT = (
         r'[A-Za-z0-9_-]+(/[A-Za-z0-9_-]+)*',
         'words of letters, digits, `_` and `-`, joined by `/`',
@@ -33,7 +33,7 @@ class NameKind(Enum):
 
 
 def name_problem(kind: NameKind, name: str, path: str) -> str:
-    """Return why a name will not do, or the empty string."""
+    """Return why a name is invalid, or '' if it is valid."""
     pattern, rule = kind.value
     if len(name) > NAME_LENGTH_MAX:
         return f'{path} has {len(name)} characters, but must have {NAME_LENGTH_MAX} at most'
@@ -45,7 +45,7 @@ def name_problem(kind: NameKind, name: str, path: str) -> str:
 
 
 def _repaired(kind: NameKind, name: str) -> str:
-    """Return the nearest name that will do, or the empty string."""
+    """Return the closest valid name, or '' if there is none."""
     pattern, _ = kind.value
     joined = '/_' if kind in (NameKind.PATH, NameKind.SUBJECT) else '_'
     near = re.sub(rf'[^A-Za-z0-9{joined}]+', '_', name.strip())

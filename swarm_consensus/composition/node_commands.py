@@ -1,4 +1,4 @@
-"""From node specifications to the commands that run them where ROS has no launch."""
+"""Converts node specifications to commands, for running them without ROS launch."""
 
 from __future__ import annotations
 
@@ -21,11 +21,11 @@ def node_commands(
     """
     Write the parameter files of nodes and return the commands that run them.
 
-    They run in this Python, so it must be the one that has rclpy and this package.
+    The commands use this Python interpreter, which must have rclpy and this package.
 
-    :param folder: where the files go; it must be there, and stay while the nodes run.
-    :param log_level: debug, info, warn, error or fatal; empty: as ROS has it.
-    :param environment: variables for all, which those of a specification outdo.
+    :param folder: existing directory for the files; it must remain while the nodes run.
+    :param log_level: debug, info, warn, error or fatal; empty uses the ROS default.
+    :param environment: variables for all nodes; a specification's own variables take precedence.
     :raises OSError: a file cannot be written.
     """
     commands = []

@@ -1,4 +1,4 @@
-"""The nodes of this package: their executables, and their names where nothing else is said."""
+"""Executable names of this package's nodes, which are also their default node names."""
 
 CONSENSUS_NODE = 'consensus_node'
 INFERENCE_NODE = 'inference_node'

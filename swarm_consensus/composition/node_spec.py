@@ -1,4 +1,4 @@
-"""What a node of a swarm is started with; the same for launch files and for `swarm up`."""
+"""Startup specification of a node, shared by the launch files and `swarm up`."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from swarm_consensus.protocols.values import value
 @value
 class NodeSpec:
     """
-    One node.
+    Specification of one node.
 
-    :param robot: robot that it belongs to; '' for none.
-    :param executable: program of the package, and `swarm_consensus.<room>.<executable>` in Python.
+    :param robot: the robot that the node belongs to, or ''.
+    :param executable: executable name; its Python module is `swarm_consensus.<room>.<executable>`.
     :param name: node name.
-    :param namespace: absolute.
-    :param parameters: ROS parameters by flat name; what is not here keeps its default.
-    :param remappings: (from, to).
-    :param environment: variables beyond those of whoever starts it.
-    :param files: variables that must name a file, and the text of that file.
-    :param room: where the program is.
-    :param essential: the whole run ends if this node ends and is not restarted.
+    :param namespace: absolute namespace.
+    :param parameters: ROS parameters by flat name; omitted ones keep their defaults.
+    :param remappings: (from, to) remapping rules.
+    :param environment: variables added to the parent process's environment.
+    :param files: variables that must point to a file, each with the file's content.
+    :param room: subpackage that contains the executable.
+    :param essential: whether the whole run ends if this node exits and is not restarted.
     """
 
     robot: str
@@ -45,5 +45,5 @@ class NodeSpec:
 
     @property
     def label(self) -> str:
-        """Return how people call it, such as 'robot_1/consensus_node'."""
+        """Return the display name, such as 'robot_1/consensus_node'."""
         return f'{self.robot}/{self.name}' if self.robot else self.name

@@ -1,4 +1,4 @@
-"""Writes what a node is started with to files, and the command line that names them."""
+"""Writes a node's startup files and builds the command line that refers to them."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:
     """
     Return a ROS 2 parameter file for one node.
 
-    An empty list is left out: rcl gives it no type, and rclpy then refuses the node. Where a list
-    may be empty, empty is its default.
+    Empty lists are omitted: rcl cannot infer their type, and rclpy then fails to create the node.
+    Every list that may be empty defaults to empty.
 
     :param full_name: name of the node with its namespace, such as '/robot_1/consensus_node'.
     """
@@ -31,13 +31,13 @@ def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:
 
 
 def yaml_value(value: Value) -> str:
-    """Return a value as YAML that has its type for rcl too."""
+    """Format a value as YAML that rcl parses with the same type."""
     if isinstance(value, list):
         return '[' + ', '.join(yaml_value(item) for item in value) + ']'
     if isinstance(value, bool):
         return 'true' if value else 'false'
     if isinstance(value, float):
-        # rcl takes a number without a point for an integer, also in 1e-05.
+        # rcl parses a number without a decimal point as an integer, even 1e-05.
         digits = repr(value)
         mantissa, mark, exponent = digits.partition('e')
         return digits if '.' in mantissa else f'{mantissa}.0{mark}{exponent}'
@@ -45,8 +45,8 @@ def yaml_value(value: Value) -> str:
 
 
 def _text(text: str) -> str:
-    # A JSON string is a YAML double-quoted one. Not escaped to ASCII: libyaml does not join
-    # surrogate pairs. 0x7f and friends are not allowed bare in YAML.
+    # A JSON string is a valid double-quoted YAML string. Avoid ASCII escaping, since libyaml does
+    # not join surrogate pairs. YAML requires escapes for characters such as 0x7f.
     quoted = json.dumps(text, ensure_ascii=False)
     return ''.join(c if c.isprintable() else f'\\U{ord(c):08x}' for c in quoted)
 
@@ -54,10 +54,10 @@ def _text(text: str) -> str:
 @value
 class Prepared:
     """
-    A node whose files are written.
+    A node whose startup files have been written.
 
-    :param parameter_file: for `--params-file`.
-    :param environment: all variables, those that name files too.
+    :param parameter_file: path for `--params-file`.
+    :param environment: all variables, including those that point to files.
     """
 
     spec: NodeSpec
@@ -66,10 +66,10 @@ class Prepared:
 
     def ros_arguments(self, log_level: str = '') -> list[str]:
         """
-        Return the arguments for a process.
+        Return the node's ROS command-line arguments.
 
-        :param log_level: debug, info, warn, error or fatal for the loggers of the node; empty:
-            as ROS has it.
+        :param log_level: debug, info, warn, error or fatal for the node's loggers; empty uses the
+            ROS default.
         """
         spec = self.spec
         arguments = ['--ros-args', '-r', f'__node:={spec.name}', '-r', f'__ns:={spec.namespace}']
@@ -90,8 +90,8 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
     """
     Write the files of a node.
 
-    :param folder: where they go; it must be there, and stay until the node has ended.
-    :raises OSError: they cannot be written.
+    :param folder: existing directory for the files; it must remain until the node exits.
+    :raises OSError: the files cannot be written.
     """
     stem = logger_name(spec)
     parameter_file = folder / f'{stem}.yaml'
@@ -102,7 +102,7 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
 
 def tool_environment(network: Network, folder: Path) -> dict[str, str]:
     """
-    Return the variables by which a program that is none of ours meets the robots.
+    Return the environment that lets a third-party program reach the robots.
 
     :param folder: as for `prepare`.
     :raises OSError: files cannot be written there.
@@ -111,7 +111,7 @@ def tool_environment(network: Network, folder: Path) -> dict[str, str]:
 
 
 def _written(files: Mapping[str, str], folder: Path, stem: str) -> dict[str, str]:
-    """Write the files that variables must name; returns the variables."""
+    """Write the files and return the variables that point to them."""
     named = {}
     for variable, content in files.items():
         path = folder / f'{stem}.{variable.lower()}.xml'

@@ -98,15 +98,15 @@ def parameter_tables() -> str:
 
 def replace_tables(text: str) -> str:
     """
-    Return a Markdown text with the tables between its markers as they must be.
+    Return a Markdown text with the tables between its markers regenerated.
 
-    :raises ValueError: the markers are not there, once each and in order.
+    :raises ValueError: the markers do not each occur exactly once, in order.
     """
     if text.count(BEGIN) != 1 or text.count(END) != 1 or text.index(BEGIN) > text.index(END):
         raise ValueError(f'the text must hold {BEGIN} and, after it, {END}, once each')
     head, _, rest = text.partition(BEGIN)
     tail = rest.partition(END)[2]
-    # The printed tables keep their headings for who reads them by a program.
+    # Change the heading level only here, since programs may parse the printed tables.
     tables = parameter_tables().replace('#### ', '## ')
     return f'{head}{BEGIN}\n\n{tables}\n{END}{tail}'
 

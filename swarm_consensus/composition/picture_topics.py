@@ -1,4 +1,4 @@
-"""Where the topics of a camera are, by the conventions of image_transport and image_proc."""
+"""Camera topic names, following the conventions of image_transport and image_proc."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from collections.abc import Mapping
 
 from swarm_consensus.composition.parameter import Value
 
-# Where a picture is looked for if nothing is said, by `input` of inference_node.
+# Default image topic for each `input` of inference_node.
 PICTURES = {'image': 'image', 'compressed_image': 'image/compressed'}
-# They stand behind the name of a picture.
+# Transport suffixes of an image topic.
 _TRANSPORTS = ('compressed', 'compressedDepth', 'ffmpeg', 'theora', 'zstd')
 
 
 def beside(picture: str, name: str) -> str:
-    """Return the topic that stands beside a picture."""
+    """Return the topic `name` in the same namespace as an image topic."""
     base, _, last = picture.rpartition('/')
     if last in _TRANSPORTS:
         base = base.rpartition('/')[0]
@@ -22,15 +22,15 @@ def beside(picture: str, name: str) -> str:
 
 def camera_info_topic(values: Mapping[str, Value]) -> str:
     """
-    Return the topic with the calibration of the camera of an inference_node.
+    Return the camera calibration topic of an inference_node.
 
-    :param values: parameters of the node, with or without those that have their defaults.
+    :param values: parameters of the node; defaults may be omitted.
     """
     return str(values.get('places_camera_info') or beside(_picture(values), 'camera_info'))
 
 
 def places_topic(values: Mapping[str, Value]) -> str:
-    """Return the topic of its depth images, scans or point clouds; '' if `places` needs none."""
+    """Return a node's depth image, scan or point cloud topic; '' if `places` needs none."""
     defaults = {
         'depth': beside(_picture(values), 'depth/image_raw'),
         'scan': 'scan',
@@ -45,5 +45,5 @@ def _picture(values: Mapping[str, Value]) -> str:
 
 
 def is_rectified(picture: str) -> bool:
-    """Return whether the pictures of a topic are rectified."""
+    """Return whether a topic carries rectified images."""
     return '_rect' in picture

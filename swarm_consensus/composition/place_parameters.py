@@ -1,4 +1,4 @@
-"""The parameters of inference_node for the places of what a detector finds, each declared once."""
+"""The inference_node parameters for locating detected objects, each declared once."""
 
 from __future__ import annotations
 

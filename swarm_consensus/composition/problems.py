@@ -1,4 +1,4 @@
-"""What is wrong with a file that a person wrote: collected, placed, and shown all at once."""
+"""Errors in a user's file, collected with their locations and reported together."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ import difflib
 @dataclass(frozen=True, slots=True, order=True)
 class Problem:
     """
-    One thing that is wrong.
+    One error in a file.
 
-    :param line: line of the file, from 1; 0: the file as a whole.
-    :param message: what is wrong, where in the tree, and what was meant or what is allowed.
+    :param line: 1-based line number; 0 refers to the whole file.
+    :param message: the error, its path in the tree, and a suggestion or the allowed values.
     """
 
     line: int
@@ -22,9 +22,9 @@ class Problem:
 
 class SwarmFileError(Exception):
     """
-    A swarm.yaml that cannot be used; its text has one line a problem, in order of the file.
+    An invalid swarm.yaml; the message has one line per problem, in file order.
 
-    :param file: the file as the user named it.
+    :param file: the file name as the user gave it.
     """
 
     def __init__(self, file: str, problems: Iterable[Problem]) -> None:
@@ -39,14 +39,14 @@ def _placed(file: str, problem: Problem) -> str:
 
 
 def did_you_mean(given: str, known: Iterable[str]) -> str:
-    """Return `; did you mean "..."?` where something known is near, else the empty string."""
+    """Return `; did you mean "..."?` if a known name is similar, otherwise ''."""
     names = list(known)
-    # The same letters first: "Ms" is rather "ms" than "s".
+    # Prefer a case-insensitive match: "Ms" suggests "ms" rather than "s".
     near = [name for name in names if name.casefold() == given.casefold()]
     near += difflib.get_close_matches(given, names, 1, 0.6)
     return f'; did you mean "{near[0]}"?' if near else ''
 
 
 def listed(names: Iterable[str]) -> str:
-    """Return names for people: `a, b, c`."""
+    """Join names for display: `a, b, c`."""
     return ', '.join(names)

@@ -1,8 +1,8 @@
 """
-Quantities as people type them, for swarm.yaml and all commands: `7 d`, `2 GB`, `1h30min`, `07:00`.
+Parsing of quantities in swarm.yaml and commands: `7 d`, `2 GB`, `1h30min`, `07:00`.
 
-Conversion is exact. Ambiguous input is refused with its possible readings. There is no hint by
-similar spelling, because a unit that looks similar is usually a different amount.
+Conversion is exact. Ambiguous input is rejected with its possible meanings. Similar spellings are
+not suggested, because a similar unit usually means a different amount.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from datetime import datetime, time, timedelta
 from decimal import Decimal, InvalidOperation
 import re
 
-# For each base unit: the factor of a unit, and its spellings, of which messages show the first.
+# Per base unit: each unit's factor and its spellings. Messages show the first spelling.
 _FAMILIES = {
     's': {
         '1': 's sec secs second seconds',
@@ -38,7 +38,7 @@ _FAMILIES = {
     'm': {'1': 'm meter meters metre metres', '0.01': 'cm', '0.001': 'mm', '1000': 'km'},
     'kg': {'1': 'kg', '0.001': 'g'},
 }
-# Letter case is ignored, except where it means another unit: mega or month, and bits.
+# Case is ignored, except where it changes the meaning: mega or month, and bits.
 _CASE_MATTERS = re.compile(r'M[sSmM]?|[KMGT]b')
 _NUMBER = r'(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?'
 _UNIT = r'[A-Za-z%\u00b5\u03bc][A-Za-z%/]*'
@@ -46,17 +46,17 @@ _TERM = re.compile(rf'({_NUMBER})\s*({_UNIT})\s*')
 _CLOCK = re.compile(r'(\d{1,2}):([0-5]\d)(?::([0-5]\d))?')
 _DIGITS_MAX = 30
 _LENGTH_MAX = 100
-# Seconds since 1970 from 1973 on. Smaller numbers are more likely a duration without its unit.
+# Smallest accepted Unix time (1973). Smaller numbers are probably durations without a unit.
 _EPOCH_MIN_S = 10**8
-# The time of a ROS message has 32 bits.
+# A ROS timestamp stores its seconds in 32 bits.
 _EPOCH_MAX_S = 2**31 - 1
 
 
 def read_quantity(text: str, unit: str) -> Decimal | None:
     """
-    Return the amount that a text gives, or None if it is not a number.
+    Parse a quantity, or return None if the text is not a number.
 
-    :param unit: of the result, and of a number without a unit; '': no unit is allowed.
+    :param unit: unit of the result and of a bare number; '' allows no unit.
     :raises ValueError: the unit is wrong or ambiguous. The message continues `NAME is "TEXT", `.
     """
     text = text.strip()
@@ -92,7 +92,7 @@ def read_quantity(text: str, unit: str) -> Decimal | None:
 
 
 def _factor(written: str, unit: str) -> Decimal:
-    """Return how many of `unit` the written unit is."""
+    """Return the factor that converts the written unit to `unit`."""
     if not unit:
         raise ValueError(f'but has no unit; leave "{written}" out')
     family = _FAMILIES.get('s' if unit == 'ms' else unit, {'1': unit})
@@ -120,7 +120,7 @@ def _decimal(text: str) -> Decimal | None:
         number = Decimal(text.replace('_', ''))
     except InvalidOperation:
         return None
-    # 1e999999 is a short text and a very long integer; nothing here is ever so large.
+    # Reject huge exponents: 1e999999 is a short text but a very long integer.
     return number if number.adjusted() <= _DIGITS_MAX else None
 
 
@@ -128,10 +128,11 @@ def read_time(text: str, now: float, after: float = 0.0) -> float:
     """
     Return a point in time, in seconds since 1970.
 
-    :param text: how long ago, a local time of day, an ISO 8601 date, or seconds since 1970.
-    :param after: the start of the period that this time ends. A time of day is its latest
-        occurrence up to now, or the next one if that is before `after`.
-    :raises ValueError: the text is none of these; the message says what can be given.
+    :param text: a duration before now, a local time of day, an ISO 8601 date, or seconds since
+        1970.
+    :param after: start of the period that this time ends. A time of day means its latest occurrence
+        up to now, or the next one if that is before `after`.
+    :raises ValueError: the text has none of these formats; the message lists them.
     """
     try:
         found = _time(text.strip(), now, after)
@@ -147,7 +148,7 @@ def read_time(text: str, now: float, after: float = 0.0) -> float:
             f'the time is "{text}", which is after January 2038, where ROS time ends; a number '
             'counts seconds since 1970, not milliseconds or nanoseconds'
         )
-    # Nothing is older than 1970, and callers take 0 for "no limit".
+    # Clamp to just after 1970, since callers treat 0 as "no limit".
     return max(found, 1e-6)
 
 

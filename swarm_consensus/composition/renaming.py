@@ -1,5 +1,5 @@
 """
-How swarm.yaml renames what nodes have in the ROS graph, and sets its QoS.
+Applies the ROS name and QoS overrides of swarm.yaml to nodes.
 
 A rename becomes remapping rules, a QoS becomes the `qos_overrides` parameters that the nodes
 declare for their topics.
@@ -26,7 +26,7 @@ TOPIC_PARAMETERS: tuple[Parameter, ...] = (
     ),
 )
 
-# An action is five names of the graph, and each wants its own rule.
+# An action consists of five graph names, and each needs its own rule.
 _ACTION_PARTS = (
     '/_action/send_goal',
     '/_action/cancel_goal',
@@ -64,9 +64,9 @@ def remappings_of_all(
     executable: str, namespaces: Iterable[str], settings: TopicSettings
 ) -> tuple[tuple[str, str], ...]:
     """
-    Return the remapping rules of a node that belongs to no robot and meets all of them.
+    Return the remapping rules of a node that serves all robots and belongs to none.
 
-    :param namespaces: absolute ones of the robots.
+    :param namespaces: absolute namespaces of the robots.
     :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
     """
     spaces = tuple(namespaces)
@@ -82,7 +82,7 @@ def remappings_of_all(
 
 def resolved(key: str, namespace: str, settings: TopicSettings) -> str:
     """
-    Return the full name that something has in the ROS graph.
+    Return the fully qualified name of a topic, service or action.
 
     :param key: `Name.key`.
     :param namespace: absolute namespace of the node.
@@ -97,7 +97,8 @@ def qos_parameters(executable: str, namespace: str, settings: TopicSettings) -> 
     """
     Return the `qos_overrides` parameters of a node.
 
-    :param namespace: absolute namespace of the node; the parameters name topics in full.
+    :param namespace: absolute namespace of the node; the parameters use fully qualified topic
+        names.
     :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
     """
     parameters: dict[str, Value] = {}

@@ -1,4 +1,4 @@
-"""Where ROS keeps its logs: it does not begin without a folder for them."""
+"""Locates the ROS log directory, without which ROS does not start."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import pwd
 
 
 class NoLogFolderError(Exception):
-    """ROS finds no folder for its logs, and does not begin without."""
+    """ROS cannot start because it has no log directory."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(
@@ -20,11 +20,11 @@ class NoLogFolderError(Exception):
 
 def use_home(environ: MutableMapping[str, str] = os.environ) -> None:
     """
-    Name the user's home where whoever started this process has not, as supervisors of processes do.
+    Set HOME if it is missing, as it often is under a process supervisor.
 
-    ROS looks for the folder of its logs there, and asks the environment alone.
+    ROS locates its log directory from the environment only.
     """
     if not environ.get('HOME'):
-        # Not by `~`, which is HOME again where that is empty.
-        with contextlib.suppress(KeyError):  # a user without an entry, as in containers
+        # Do not expand `~`, which would return the empty HOME again.
+        with contextlib.suppress(KeyError):  # no passwd entry, as in containers
             environ['HOME'] = pwd.getpwuid(os.getuid()).pw_dir

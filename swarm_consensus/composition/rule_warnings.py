@@ -15,14 +15,14 @@ from swarm_consensus.composition.problems import did_you_mean, listed
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.protocols.names import folded
 
-# The kinds of memories that a robot stores by itself, and the default kind.
+# The memory kinds that a robot stores automatically, and the default kind.
 BUILT_IN_KINDS = ('note', 'object', 'decision', 'task', 'mission')
-# Two swapped letters in a name of four have this similarity.
+# Similarity of a four-letter name with two letters swapped.
 _SIMILARITY_MIN = 0.75
 
 
 def rule_warnings(swarm: Swarm) -> list[str]:
-    """Return a line for each doubtful rule, with its likely meaning."""
+    """Return a warning for each suspicious rule, with its likely meaning."""
     found = [*_memory_warnings(swarm), *_agent_warnings(swarm)]
     return [f'{swarm.file.name}: warning: {each}' for each in found]
 
@@ -67,7 +67,7 @@ def _doubt(swarm: Swarm, rule: str) -> str:
         return 'has no effect without `consensus: {memory: true}`'
     if not colon:
         return ''
-    # A rule has no wildcards and no lists, and covers the names below its own anyway.
+    # Rules support no wildcards or lists; a rule already covers the names below it.
     if ',' in name:
         return 'is read as one name; write one rule for each name'
     tidy = '/'.join(filter(None, (part.strip(' \t*') for part in name.split('/'))))
@@ -88,7 +88,7 @@ def _doubt(swarm: Swarm, rule: str) -> str:
 
 
 def _misspelt(tool: str, name: str, known: Collection[str]) -> str:
-    """Return a hint if a name resembles a known one, and is neither above nor below any."""
+    """Return a hint if a name resembles a known one but is not its parent or child."""
     if any(f'{name}/'.startswith(f'{each}/') or each.startswith(f'{name}/') for each in known):
         return ''
     parts = name.split('/')

@@ -1,8 +1,8 @@
 """
-From what stands in the file to the value that a parameter declares: types, units, ranges.
+Converts text from the file to a parameter's declared type, unit and range.
 
-A number may carry its unit (`50 ms` where seconds are declared); see `quantities`. Values
-are then judged by `value_check`, in the same words as a node would.
+A number may include a unit (`50 ms` for a parameter in seconds); see `quantities`. `value_check`
+then validates the value, with the same messages as a node.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from swarm_consensus.composition.quantities import read_quantity
 from swarm_consensus.composition.value_check import check_value, describe_type, element_type
 from swarm_consensus.composition.yaml_tree import Fields, Items, Text, Tree
 
-# Both a whole number with marks for thousands and a fraction with zeros behind it.
+# Matches numbers that could be an integer with thousands separators or a decimal fraction.
 _GROUPED = re.compile(r'([+-]?\d{1,3}(?:\.\d{3})+)\s*([A-Za-z%/]*)')
 _MARKED = re.compile(r"[+-]?\d+([.,'\u2019 ]\d+)+\s*[A-Za-z%/]*")
 _WITH_UNIT = re.compile(r'[+-]?[\d.].*[A-Za-z%]')
@@ -27,14 +27,14 @@ def read_value(parameter: Parameter, tree: Tree, path: str) -> Value:
     """
     Return the value of a parameter.
 
-    :param path: where it stands in the file, which errors name in place of the parameter.
-    :raises ValueError: with a sentence on what is wrong and what is allowed.
+    :param path: path in the file, used in errors instead of the parameter name.
+    :raises ValueError: the value is invalid; the message says what is allowed.
     """
     named = replace(parameter, name=path)
     if isinstance(parameter.default, list):
         if not isinstance(tree, Items):
             raise ValueError(f'{path} is {_kind(tree)}, but must be {describe_type(named)}')
-        # Elements are checked one by one, for errors that name the place in the list.
+        # Check elements individually, so that errors include the list index.
         element = replace(parameter, default=_example(element_type(parameter)))
         values = [
             read_value(element, item, f'{path}[{number}]') for number, item in enumerate(tree.items)
@@ -55,7 +55,7 @@ def _example(kind: type) -> Value:
 
 
 def _typed(parameter: Parameter, given: Text) -> object:
-    """Return the text as the type declared; text that is none is left to `check_value`."""
+    """Convert text to the declared type; invalid text is left for `value_check` to reject."""
     wanted = type(parameter.default)
     if wanted is str:
         return given.text
@@ -80,7 +80,7 @@ def _typed(parameter: Parameter, given: Text) -> object:
 
 
 def _number(parameter: Parameter, text: str) -> Decimal | None:
-    """Return the number that a text is, in the unit of the parameter."""
+    """Parse a number and convert it to the parameter's unit."""
     try:
         number = read_quantity(text, parameter.unit)
     except ValueError as error:

@@ -1,4 +1,4 @@
-"""The shape of swarm.yaml: its sections, what each is for, and which parameters it takes."""
+"""The schema of swarm.yaml: its sections, their purpose and their parameters."""
 
 from __future__ import annotations
 
@@ -38,9 +38,9 @@ class Section:
     """
     A mapping of swarm.yaml whose keys are parameters.
 
-    :param where: how errors and documents call its place.
-    :param owned: parameters that the composition sets by itself, and the key of swarm.yaml that
-        says them.
+    :param where: name of the section in errors and documentation.
+    :param owned: parameters that are set automatically, each with the swarm.yaml key it derives
+        from.
     """
 
     where: str
@@ -49,7 +49,7 @@ class Section:
     owned: Mapping[str, str] = field(default_factory=dict)
 
     def writable(self) -> tuple[Parameter, ...]:
-        """Return the parameters that may stand in the file."""
+        """Return the parameters that the file may set."""
         return tuple(p for p in self.parameters if p.name not in self.owned)
 
 

@@ -1,4 +1,4 @@
-"""Reads mappings whose keys are declared parameters; every problem is noted, reading goes on."""
+"""Reader for mappings of declared parameters, which records each problem and continues."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tr
 
 
 class SectionReader:
-    """Reads trees against declarations and collects what is wrong with them."""
+    """Validates trees against parameter declarations and collects the problems."""
 
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self.unread: set[str] = set()
 
     def note(self, line: int, message: str) -> None:
-        """Note a problem."""
+        """Record a problem."""
         self.problems.append(Problem(line, message))
 
     def fields(self, tree: Tree, path: str) -> Fields:
-        """Return a mapping; nothing at all is an empty one, anything else is noted."""
+        """Return a tree as a mapping; empty is allowed, and other types are recorded as errors."""
         if isinstance(tree, Fields):
             return tree
         if isinstance(tree, Items):
@@ -34,7 +34,7 @@ class SectionReader:
         return Fields((), tree.line)
 
     def items(self, tree: Tree, path: str) -> tuple[Tree, ...]:
-        """Return the items of a list; nothing at all is an empty one, anything else is noted."""
+        """Return a list's items; empty is allowed, and other types are recorded as errors."""
         if isinstance(tree, Items):
             return tree.items
         if isinstance(tree, Fields):
@@ -44,11 +44,11 @@ class SectionReader:
         return ()
 
     def value(self, parameter: Parameter, tree: Tree, path: str, line: int) -> Setting | None:
-        """Return the value of a parameter, or None and a note where it is none."""
+        """Return a parameter's value, or record a problem and return None if it is invalid."""
         try:
             return Setting(read_value(parameter, tree, path), line, path)
         except ValueError as error:
-            # A value below its key is looked for where it stands itself.
+            # Report the value's own line, which may be below its key.
             place = tree.line if isinstance(tree, Text) and not tree.empty else line
             self.note(place, str(error))
             self.unread.add(path)
@@ -58,16 +58,16 @@ class SectionReader:
         self, tree: Tree, section: Section, path: str, *, besides: Sequence[str] = ()
     ) -> dict[str, Setting]:
         """
-        Return what a section of the file says.
+        Return the settings in a section of the file.
 
-        :param besides: keys of the mapping that the caller reads by itself.
+        :param besides: keys of the mapping that the caller reads itself.
         """
         found: dict[str, Setting] = {}
         self._collect(self.fields(tree, path), section, '', path, besides, found)
         return found
 
     def unknown(self, field: Field, path: str, known: Iterable[str]) -> None:
-        """Note a key that does not belong where it is."""
+        """Record an unknown or misplaced key."""
         place = f'{path}.{field.key}' if path else field.key
         names = list(known)
         home = home_of(field.key)
@@ -86,7 +86,7 @@ class SectionReader:
         besides: Sequence[str],
         found: dict[str, Setting],
     ) -> None:
-        """Read a mapping of the section; `prefix` is the group that it is, with its dot."""
+        """Read one mapping of a section; `prefix` is its group name, including the dot."""
         writable = {p.name: p for p in section.writable() if p.name.startswith(prefix)}
         here = [name.removeprefix(prefix).split('.') for name in writable]
         groups = {words[0] for words in here if len(words) > 1}
@@ -117,7 +117,7 @@ class SectionReader:
     ) -> None:
         """Read one parameter of a section."""
         if parameter.name in found:
-            # As `a: {b: 1}` and again as `a.b: 1`.
+            # Duplicate, such as `a: {b: 1}` together with `a.b: 1`.
             first = found[parameter.name].line
             self.note(field.line, f'{place}: stands in line {first} already')
             return

@@ -1,4 +1,4 @@
-"""A swarm in the embedded world: the node of the world, and the swarm on its time and radio."""
+"""Nodes for the embedded simulation: the world, and robots that use its clock and radio."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from swarm_consensus.composition.swarm_paths import resolve
 
 SIM_ROOM = 'sim'
 RADIO_TOPIC = '/radio_links'
-# What robots need that are to find objects in this world and drive to them.
-# With a lower score it takes ends of walls for objects.
+# Settings for robots that find objects in this world and drive to them. With a lower score, the
+# detector mistakes wall ends for objects.
 SCORE_MIN = 0.6
 DETECTOR: Mapping[str, Value] = {
     'task': 'detection',
@@ -33,20 +33,20 @@ def simulated(
     swarm: Swarm, changes: Mapping[str, Value] | None = None, *, twist: bool = True
 ) -> list[NodeSpec]:
     """
-    Return the nodes, that of the world first.
+    Return the node specifications, starting with the world node.
 
-    :param changes: parameters of sim_node beyond what the file says of it.
-    :param twist: whether the simulated wheels are known to take `Twist`.
+    :param changes: sim_node parameters that override those in the file.
+    :param twist: whether the simulated wheels are known to accept `Twist`.
     """
     everybody = (*swarm.robots, *swarm.guests)
     namespaces = [robot.namespace for robot in everybody]
-    # Who drives to places has to know where it is.
+    # Robots with a worker need localisation in a map frame.
     frames = [
         str(robot.worker.get('map_frame', 'map')) for robot in everybody if robot.worker is not None
     ]
     driven: dict[str, Value] = {}
     if frames:
-        # No navigator drives past a gate.
+        # The navigator must not bypass a velocity gate.
         gated = any(robot.gate is not None for robot in everybody)
         driven = {'map_frame': frames[0], 'navigator': 'cmd_vel_in' if gated else 'cmd_vel'}
     world = NodeSpec(
@@ -72,9 +72,9 @@ def simulated(
 
 def with_tasks_at_objects(swarm: Swarm) -> Swarm:
     """
-    Return a swarm whose robots find objects, have one map of them, and drive to their tasks.
+    Return a swarm whose robots detect objects, share a map, and drive to their tasks.
 
-    What the file says of detectors, workers and cameras stays.
+    The file's own detector, worker and camera settings are kept.
     """
     model = str(resolve(str(DETECTOR['model']), swarm.file.parent))
     detector = Inference('object_detector', {**DETECTOR, 'model': model})
@@ -98,9 +98,9 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
 
 def _in_world(spec: NodeSpec, twist: bool) -> NodeSpec:
     if spec.executable == VELOCITY_GATE and twist:
-        # The wheels of this world take nothing else, whatever those of the real robots take.
+        # The simulated wheels accept only `Twist`, regardless of the real robots.
         return replace(spec, parameters={**spec.parameters, 'message': 'twist'})
     if spec.executable != CONSENSUS_NODE:
         return spec
-    # What the file says of it counts more.
+    # A `radio` setting in the file takes precedence.
     return replace(spec, parameters={'radio': RADIO_TOPIC, **spec.parameters})

@@ -1,4 +1,4 @@
-"""The settings of a stream, each declared once; a node has them as `stream.<name>.<key>`."""
+"""The settings of a stream, each declared once, as node parameters `stream.<name>.<key>`."""
 
 from __future__ import annotations
 
@@ -69,8 +69,8 @@ STREAM_PARAMETERS: tuple[Parameter, ...] = (
     ),
 )
 
-# Every robot has them, without a word in swarm.yaml: what is told on these topics. Those without
-# a topic the node writes itself.
+# Built-in streams of every robot, and the topic that each captures. The node writes those without a
+# topic directly.
 EVENT_STREAMS: Mapping[str, str] = {
     'decisions': 'decision',
     'tasks': 'task_events',
@@ -84,7 +84,7 @@ EVENT_STREAM_BYTES_MAX = 16 << 20
 
 
 def stream_parameter_name(stream: str, key: str) -> str:
-    """Return the name under which consensus_node has a setting of a stream."""
+    """Return the consensus_node parameter name of a stream setting."""
     return f'stream.{stream}.{key}'
 
 
@@ -94,7 +94,7 @@ def stream_settings(
     """
     Return the settings of all streams of a robot, by stream and key.
 
-    :param streams: those that swarm.yaml names.
+    :param streams: names of the streams in swarm.yaml.
     :param values: parameters of the node.
     """
     defaults = {parameter.name: parameter.default for parameter in STREAM_PARAMETERS}

@@ -1,4 +1,4 @@
-"""The policy of a subject, each key declared once; a node has them as `subject.<name>.<key>`."""
+"""The policy keys of a subject, each declared once, as node parameters `subject.<name>.<key>`."""
 
 from __future__ import annotations
 
@@ -110,7 +110,7 @@ SUBJECT_PARAMETERS: tuple[Parameter, ...] = (
     ),
 )
 
-# Of swarm.yaml alone: the nodes get what stands in it as `labels`.
+# Exists only in swarm.yaml; the nodes receive the file's content as `labels`.
 LABELS_FILE = Parameter(
     'labels_file',
     '',
@@ -122,12 +122,12 @@ SUBJECT_PREFIX = 'subject.'
 
 
 def subject_parameter_name(subject: str, key: str) -> str:
-    """Return the name under which consensus_node has a key of a subject's policy."""
+    """Return the consensus_node parameter name of a key in a subject's policy."""
     return f'{SUBJECT_PREFIX}{subject}.{key}'
 
 
 def serving(subjects: Container[str], name: str) -> str:
-    """Return the subject whose policy serves a name: itself or its longest prefix; else ''."""
+    """Return the subject whose policy applies to a name: itself, its longest prefix, or ''."""
     while name and name not in subjects:
         name = name.rpartition('/')[0]
     return name

@@ -1,4 +1,4 @@
-"""Values of the supervisor: its rules, and what it says of the processes."""
+"""Value types of the supervisor: restart policy, timeouts, process states and events."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ from enum import Enum
 
 from swarm_consensus.protocols.values import value
 
-# Exit code with which a program says that a restart will not help.
+# Exit code by which a program signals that a restart will not help.
 EXIT_CONFIGURATION = 2
 
 
 @value
 class Respawn:
     """
-    How what died is restarted: after a delay that doubles with each death in a row.
+    Restart policy with exponential backoff: the delay doubles with each consecutive crash.
 
-    :param delay_min: before the first restart, s.
-    :param delay_max: bound of the delay, s.
-    :param healthy_after: a process that ran this long begins anew at `delay_min`, s.
+    :param delay_min: delay before the first restart, s.
+    :param delay_max: maximum delay, s.
+    :param healthy_after: run time after which the delay is reset to `delay_min`, s.
     """
 
     delay_min: float = 0.5
@@ -25,45 +25,45 @@ class Respawn:
     healthy_after: float = 30.0
 
     def delay(self, deaths: int) -> float:
-        """Return the delay after the n-th death in a row, n from 1."""
+        """Return the delay after the given number of consecutive crashes, starting at 1."""
         return float(min(self.delay_max, self.delay_min * 2.0 ** min(deaths - 1, 30)))
 
 
 @value
 class Patience:
-    """How long a process may take to end after each signal, s."""
+    """Timeouts for a process to exit after each signal, s."""
 
     interrupt: float = 5.0
     terminate: float = 3.0
-    # Only what hangs in the kernel takes long, on a disk that does not answer.
+    # After SIGKILL, only a process stuck in the kernel takes long, e.g. on an unresponsive disk.
     kill: float = 30.0
 
     @property
     def before_kill(self) -> float:
-        """How long a process may take to end by itself, s."""
+        """Total time that a process has to exit before it is killed, s."""
         return self.interrupt + self.terminate
 
     @staticmethod
     def lasting(seconds: float) -> Patience:
-        """Return the patience with what ends by itself within so many s."""
+        """Return timeouts scaled so that SIGKILL is sent after `seconds`."""
         usual = Patience()
         share = seconds / usual.before_kill
         return Patience(share * usual.interrupt, share * usual.terminate)
 
 
 class Phase(Enum):
-    """What a process is doing."""
+    """Lifecycle phase of a process."""
 
-    DOWN = 'down'  # not wanted to run
+    DOWN = 'down'  # not supposed to run
     RUNNING = 'running'
     ENDING = 'ending'
-    WAITING = 'waiting'  # died, and will be restarted
-    ENDED = 'ended'  # by itself, and will not be restarted
+    WAITING = 'waiting'  # died and will be restarted
+    ENDED = 'ended'  # exited by itself and will not be restarted
     FAILED = 'failed'  # a restart would not help
 
 
 class EventKind(Enum):
-    """What happened to a process."""
+    """Type of a process event."""
 
     STARTED = 'started'
     DIED = 'died'
@@ -75,7 +75,7 @@ class EventKind(Enum):
 
 @value
 class Event:
-    """Something that happened to a process, in words for people too."""
+    """A process event, with a human-readable description."""
 
     kind: EventKind
     label: str
@@ -86,11 +86,11 @@ class Event:
 @value
 class ProcessState:
     """
-    How a process stands.
+    State of a supervised process.
 
-    :param pid: 0 where it does not run.
-    :param starts: how often it was started.
-    :param exit_code: of the last end; None: never ended.
+    :param pid: process id; 0 if it is not running.
+    :param starts: number of times it was started.
+    :param exit_code: most recent exit code; None if it has never exited.
     """
 
     label: str

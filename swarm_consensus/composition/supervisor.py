@@ -1,8 +1,8 @@
 """
-Runs the processes of a swarm: starts them, restarts what dies, kills and ends them.
+Supervises a swarm's processes: starts, restarts, stops and kills them.
 
-One thread owns all processes and does everything; the methods of `Supervisor` hand it requests
-and may be called from any thread. It ends only what it started, by process id.
+One thread owns all processes and does all the work; the methods of `Supervisor` send it requests
+and can be called from any thread. It signals only the processes that it started, by process id.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from swarm_consensus.composition.supervision import (
     Respawn,
 )
 
-# Where the system cannot wake us at the end of a process, we look this often.
+# Polling interval on systems that cannot notify us when a process exits.
 _POLL = 0.1  # s
 _LAST_LINES = 20
 
 
 @dataclass(slots=True)
 class _Slot:
-    """A command, its process and what is planned for it; times are of the monotonic clock."""
+    """A command, its process and its scheduled action; times use the monotonic clock."""
 
     command: Command
     phase: Phase = Phase.DOWN
@@ -44,7 +44,7 @@ class _Slot:
     starts: int = 0
     deaths: int = 0
     started_at: float = 0.0
-    due: float | None = None  # of the restart, or of the next signal
+    due: float | None = None  # time of the restart or the next signal
     signals: deque[tuple[signal.Signals, float]] = field(default_factory=deque)
     exit_code: int | None = None
     last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=_LAST_LINES))
@@ -59,11 +59,11 @@ class _Slot:
 
 class Supervisor:
     """
-    Runs commands; a context manager that ends them all.
+    Context manager that runs commands and stops them all on exit.
 
-    :param respawn: how to restart what dies; None: not at all.
-    :param on_line: gets (label, line) of every line of output. It and `on_event` are called in
-        the owner's thread, must be quick, and must not call methods of this object.
+    :param respawn: restart policy; None disables restarts.
+    :param on_line: called with (label, line) for each line of output. It and `on_event` run in the
+        owner thread, must return quickly, and must not call methods of this object.
     """
 
     def __init__(
@@ -100,14 +100,14 @@ class Supervisor:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    # -- for any thread -----------------------------------------------------------------------
+    # -- thread-safe methods -----------------------------------------------------------------------
 
     def start(self, robots: Collection[str] | None = None) -> None:
         """
-        Start what does not run; returns when it has been started, not when it is ready.
+        Start the processes that are not running, without waiting until they are ready.
 
-        :param robots: names of robots, or labels of processes; None: all.
-        :raises KeyError: no process belongs to one of the names.
+        :param robots: robot names or process labels; None for all.
+        :raises KeyError: a name matches no process.
         """
         labels = self._labels(robots)
 
@@ -122,12 +122,12 @@ class Supervisor:
 
     def stop(self, robots: Collection[str] | None = None) -> None:
         """
-        End processes cleanly: SIGINT, then SIGTERM, then SIGKILL; returns when they have ended.
+        Stop processes with SIGINT, then SIGTERM, then SIGKILL, and wait until they exit.
 
         They stay down until `start`.
 
         :param robots: as for `start`.
-        :raises TimeoutError: even SIGKILL did not end one.
+        :raises TimeoutError: a process survived even SIGKILL.
         """
         patience = self._patience
         self._end(
@@ -141,15 +141,15 @@ class Supervisor:
 
     def kill(self, robots: Collection[str] | None = None) -> None:
         """
-        Kill processes with SIGKILL; returns when they are gone. They stay down until `start`.
+        Kill processes with SIGKILL and wait until they exit. They stay down until `start`.
 
         :param robots: as for `start`.
-        :raises TimeoutError: even that did not end one.
+        :raises TimeoutError: a process survived SIGKILL.
         """
         self._end(robots, ((signal.SIGKILL, self._patience.kill),))
 
     def states(self) -> dict[str, ProcessState]:
-        """Return how each process stands, by label."""
+        """Return the state of each process, by label."""
         with self._changed:
             self._check()
             return dict(self._states)
@@ -158,15 +158,15 @@ class Supervisor:
         self, holds: Callable[[dict[str, ProcessState]], bool], timeout: float | None = None
     ) -> bool:
         """
-        Wait until something holds for the states of the processes.
+        Wait until a predicate holds for the process states.
 
-        :param timeout: s.
-        :return: whether it does; False after the timeout.
+        :param timeout: maximum time to wait, s.
+        :return: True if the predicate holds, False on timeout.
         """
         return self._wait(holds, timeout)
 
     def close(self) -> None:
-        """End everything cleanly, and the owner's thread."""
+        """Stop all processes cleanly, then the owner thread."""
         with self._changed:
             if self._closed:
                 return
@@ -182,7 +182,7 @@ class Supervisor:
                 os.close(self._wake_read)
                 os.close(self._wake_write)
 
-    # -- between the threads ------------------------------------------------------------------
+    # -- communication between threads -------------------------------------------------------------
 
     def _labels(self, robots: Collection[str] | None) -> list[str]:
         slots = self._slots.values()
@@ -215,7 +215,7 @@ class Supervisor:
             raise TimeoutError(f'SIGKILL did not end {stuck}')
 
     def _ask(self, request: Callable[[], object]) -> None:
-        """Have the owner's thread do something, and wait until it has."""
+        """Run a request in the owner thread and wait for it to finish."""
         done = threading.Event()
 
         def answer() -> None:
@@ -251,14 +251,14 @@ class Supervisor:
         try:
             os.write(self._wake_write, b'.')
         except BlockingIOError:
-            pass  # full of wishes to wake up already
+            pass  # the pipe is already full of wake-ups
 
     def _publish(self) -> None:
         with self._changed:
             self._states = {label: slot.state() for label, slot in self._slots.items()}
             self._changed.notify_all()
 
-    # -- in the owner's thread ----------------------------------------------------------------
+    # -- owner thread ------------------------------------------------------------------------------
 
     def _own(self) -> None:
         try:
@@ -276,7 +276,7 @@ class Supervisor:
         self._leaving = True
 
     def _turn(self) -> None:
-        """Wait for something to happen, and deal with all that has."""
+        """Wait for events and handle all that are pending."""
         for key, _ in self._selector.select(self._time_left()):
             slot = key.data
             if slot is None:
@@ -296,7 +296,7 @@ class Supervisor:
             self._publish()
 
     def _time_left(self) -> float | None:
-        """Return how long to sleep, s; None: until something happens."""
+        """Return the select timeout in seconds, or None to wait indefinitely."""
         now = time.monotonic()
         times = [slot.due - now for slot in self._slots.values() if slot.due is not None]
         if any(
@@ -306,7 +306,7 @@ class Supervisor:
         return max(0.0, min(times)) if times else None
 
     def _look_after(self, slot: _Slot) -> bool:
-        """Take one step with a process; return whether its state changed."""
+        """Handle a process's exit or due action; return whether its state changed."""
         now = time.monotonic()
         if slot.process is not None:
             code = slot.process.exit_code()
@@ -373,7 +373,7 @@ class Supervisor:
             self._on_line(slot.command.label, line)
 
     def _bury(self, slot: _Slot, code: int) -> None:
-        """Read the last words of a process that has ended, and decide what comes next."""
+        """Read the remaining output of an exited process, and decide whether to restart it."""
         process = slot.process
         assert process is not None
         if process.output >= 0:
@@ -424,7 +424,7 @@ def _in_words(code: int) -> str:
 
 
 def _reason(lines: Iterable[str]) -> str:
-    """Return the last words of a node, which say why it could not start."""
+    """Return the final output of a node, which explains why it could not start."""
     words = [line for line in lines if line.strip()]
     begin = [number for number, line in enumerate(words) if line.startswith('cannot start')]
     return ' '.join(line.strip() for line in words[begin[-1] if begin else -1 :])

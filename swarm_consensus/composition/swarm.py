@@ -1,4 +1,4 @@
-"""The checked content of a swarm.yaml: values only, defaults left to the nodes that have them."""
+"""The validated content of a swarm.yaml: plain values, with defaults left to the nodes."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Network:
     """
-    How the robots reach each other; the keys of `NETWORK_PARAMETERS`.
+    Network settings; the fields are the keys of `NETWORK_PARAMETERS`.
 
-    :param domain_id: -1: that of the environment.
+    :param domain_id: ROS domain id; -1 takes it from the environment.
     """
 
     domain_id: int
@@ -31,8 +31,8 @@ class Inference:
     """
     One inference_node or agent_node of a robot.
 
-    :param name: node name, unique in the robot.
-    :param parameters: what the file says of its parameters; files as absolute paths.
+    :param name: node name, unique within the robot.
+    :param parameters: parameters set in the file, with file paths made absolute.
     """
 
     name: str
@@ -44,11 +44,12 @@ class Robot:
     """
     One robot.
 
-    :param namespace: absolute, such as '/robot_1'.
-    :param consensus: what the file says of `CONSENSUS_PARAMETERS`, for all robots and for this.
-    :param worker: what it says of `NAV_WORKER_PARAMETERS`, likewise; None: it has no nav_worker.
-    :param gate: of `VELOCITY_GATE_PARAMETERS`, likewise; None: it has no velocity_gate.
-    :param judges: its agent nodes.
+    :param namespace: absolute namespace, such as '/robot_1'.
+    :param consensus: values of `CONSENSUS_PARAMETERS`, merged from the common and per-robot
+        settings.
+    :param worker: merged values of `NAV_WORKER_PARAMETERS`; None if there is no nav_worker.
+    :param gate: merged values of `VELOCITY_GATE_PARAMETERS`; None if there is no velocity_gate.
+    :param judges: the robot's agent nodes.
     """
 
     name: str
@@ -63,19 +64,19 @@ class Robot:
 @value
 class Swarm:
     """
-    A swarm, free of contradictions as far as a file can tell.
+    A swarm configuration that has passed all consistency checks.
 
-    :param file: where it was read from.
-    :param storage_folder: absolute; '' for the state directory of the user.
-    :param storage_on_damage: what to do where a log is damaged; '' for the default.
-    :param keys_folder: absolute; '' for a swarm without keys.
-    :param topics: what the file says of `TOPIC_PARAMETERS`, by `graph_name.Name.key`.
-    :param subjects: what the file says of `SUBJECT_PARAMETERS`, by subject.
-    :param guests: robots that the file does not name, with what it says for all robots.
-    :param simulation: what the file says of `SIMULATION_PARAMETERS`.
-    :param streams: what the file says of `STREAM_PARAMETERS`, by stream.
-    :param memories: what the file says of `MEMORY_KIND_PARAMETERS`, by kind.
-    :param agents: what the file says of `AGENT_PARAMETERS`.
+    :param file: path of the swarm.yaml.
+    :param storage_folder: absolute path; '' for the user's state directory.
+    :param storage_on_damage: action to take if a log is damaged; '' for the default.
+    :param keys_folder: absolute path; '' for a swarm without keys.
+    :param topics: values of `TOPIC_PARAMETERS`, by `graph_name.Name.key`.
+    :param subjects: values of `SUBJECT_PARAMETERS`, by subject.
+    :param guests: robots that are not listed in the file; they use the common settings.
+    :param simulation: values of `SIMULATION_PARAMETERS`.
+    :param streams: values of `STREAM_PARAMETERS`, by stream.
+    :param memories: values of `MEMORY_KIND_PARAMETERS`, by kind.
+    :param agents: values of `AGENT_PARAMETERS`.
     """
 
     name: str
@@ -95,7 +96,7 @@ class Swarm:
 
     def robot(self, name: str) -> Robot:
         """
-        Return a robot, or a guest, by its name.
+        Return a robot or guest by name.
 
         :raises KeyError: the swarm has no such robot.
         """

@@ -35,14 +35,14 @@ from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
 from swarm_consensus.inference.labels import distinct
 
-# As in the nodes. ImageNet's labels with their synonyms have up to 185 characters.
+# Same limit as in the nodes. ImageNet labels with their synonyms have up to 185 characters.
 LABEL_LENGTH_MAX = 256
-# Labels of a model that are unknown to its subject; for each the nearest one is looked for.
+# Maximum number of unknown model labels to report, since each needs a similarity search.
 STRANGERS_SHOWN_MAX = 10
 
 
 def check_draft(draft: SwarmDraft) -> list[Problem]:
-    """Return everything in which parts of a file contradict each other."""
+    """Return all inconsistencies between the parts of a file."""
     return [problem for check in _CHECKS for problem in check(draft)]
 
 
@@ -50,10 +50,10 @@ def check_files(
     draft: SwarmDraft, folder: Path, robots: Collection[str] | None = None
 ) -> list[Problem]:
     """
-    Return which files that the swarm names are missing.
+    Return a problem for each referenced file that is missing.
 
-    :param folder: the folder of swarm.yaml.
-    :param robots: look only for the files of these; None: of all.
+    :param folder: the directory of swarm.yaml.
+    :param robots: check only the files of these robots; None checks all.
     """
     problems = []
     folders = [draft.storage.get('folder'), draft.keys.get('folder')]
@@ -75,7 +75,7 @@ def check_files(
 
 
 def _folder_problems(setting: Setting | None) -> Iterator[Problem]:
-    """Folders need not be there yet, but it must be clear which they are."""
+    """Check that a directory path can be expanded; it need not exist yet."""
     if setting is None:
         return
     try:
@@ -95,7 +95,7 @@ def _file_problem(setting: Setting, folder: Path) -> str:
 
 
 def _number(settings: Settings, section: Section, name: str) -> float:
-    """Return a number of the file, or its default."""
+    """Return a numeric setting from the file, or its default."""
     setting = settings.get(name)
     value = _declared(section, name).default if setting is None else setting.value
     assert isinstance(value, (int, float))
@@ -125,7 +125,7 @@ def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
 
 def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
     for parameter in CONSENSUS.parameters:
-        # Who counts votes otherwise waits for the others in vain.
+        # A robot that counts votes differently would wait for the others forever.
         if not (parameter.alike or parameter.name.startswith('agreed_')):
             continue
         given = [robot.consensus.get(parameter.name) for robot in draft.robots]
@@ -133,7 +133,7 @@ def _robots_are_alike(draft: SwarmDraft) -> Iterator[Problem]:
         if all(value == values[0] for value in values):
             continue
         for setting in given:
-            # What one robot has of its own, and not what stands there for all.
+            # Report only per-robot overrides, not the common setting.
             if setting is not None and setting.path.startswith('robots['):
                 message = 'must be the same for all robots; write it once, under `consensus`'
                 yield Problem(setting.line, f'{setting.path}: {message}')
@@ -151,7 +151,7 @@ def _nodes_differ(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _shared_models_agree(draft: SwarmDraft) -> Iterator[Problem]:
-    """One name in the exchange is one model file at a robot."""
+    """Check that each exchange name refers to only one model file per robot."""
     for robot in draft.robots:
         files: dict[str, Setting] = {}
         for node in robot.inference:
@@ -198,7 +198,7 @@ def _ordered(
     if small < large:
         return
     setting = settings.get(low) or settings.get(high)
-    if setting is None:  # the defaults agree; a test holds it
+    if setting is None:  # the defaults are consistent, which a test verifies
         return
     unit = _declared(section, low).unit
     place = setting.path.removesuffix(low).removesuffix(high)
@@ -275,7 +275,7 @@ def _deadlines_leave_time(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _models(robot: RobotDraft) -> Iterator[tuple[Section, InferenceDraft]]:
-    """Yield the nodes of a robot that give evidence, each with its section."""
+    """Yield a robot's nodes that provide evidence, each with its section."""
     for section, nodes in ((INFERENCE, robot.inference), (JUDGE, robot.judges)):
         for node in nodes:
             yield section, node
@@ -312,7 +312,7 @@ def _beliefs_have_subjects(draft: SwarmDraft) -> Iterator[Problem]:
             message = f'{subject.name.path} has no label "{label}"{hint}'
             yield Problem(own.line, f'{own.path}: {message}')
         if not strangers and tuple(distinct(texts(own))) not in ((), labels):
-            # Robots mix evidence only over the same labels in the same order.
+            # Evidence can be fused only if the labels and their order are identical.
             message = f'must be {subject.name.path}.labels in their order; leave it out'
             yield Problem(own.line, f'{own.path} {message}')
 
@@ -338,14 +338,14 @@ def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 def _peers_unreached(draft: SwarmDraft) -> str:
-    """Return why nobody would talk to the `static_peers`, and what to change; '': they do."""
+    """Return why the `static_peers` are unreachable and how to fix it, or ''."""
     discovery, transport, middleware = (
         None if setting is None else setting.value
         for setting in map(draft.network.get, ('discovery', 'transport', 'middleware'))
     )
     if discovery in ('off', 'system_default'):
         return f'are ignored by ROS with `discovery: {discovery}`; use `localhost` or `subnet`'
-    # There a profile of Fast DDS keeps the swarm on loopback.
+    # With these settings, a Fast DDS profile restricts the swarm to loopback.
     pinned = discovery in (None, 'localhost') and transport == 'udp'
     if pinned and middleware != 'rmw_cyclonedds_cpp':
         return (

@@ -1,7 +1,7 @@
 """
-Reads a swarm.yaml: text -> tree -> draft -> judged -> `Swarm`.
+Reads a swarm.yaml: text -> tree -> draft -> validation -> `Swarm`.
 
-Everything that is wrong with a file is said at once, in one `SwarmFileError`.
+All problems in a file are reported together, in one `SwarmFileError`.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ def load_swarm(
     """
     Read and check a swarm.yaml.
 
-    :param robots: the robots that run here; only their models must be on this machine. None: all.
-    :param guests: robots that run here as guests of the swarm.
-    :raises SwarmFileError: with everything that is wrong with it.
+    :param robots: robots that run on this machine; only their models must be present. None means
+        all.
+    :param guests: robots that run on this machine as guests of the swarm.
+    :raises SwarmFileError: the file is invalid; lists all problems.
     """
     return parse_swarm(read_text(Path(path), str(path)), path, robots=robots, guests=guests)
 
@@ -47,11 +48,11 @@ def parse_swarm(
     """
     Check the content of a swarm.yaml.
 
-    :param path: where it stands, as errors shall name it; relative names of files count from its
-        folder.
+    :param path: path of the file as shown in errors; relative paths are resolved from its
+        directory.
     :param robots: as in `load_swarm`.
     :param guests: as in `load_swarm`.
-    :raises SwarmFileError: with everything that is wrong with it.
+    :raises SwarmFileError: the file is invalid; lists all problems.
     """
     shown, file = str(path), Path(path).absolute()
     tree, problems = parse(content, shown)
@@ -88,7 +89,7 @@ def _strangers(draft: SwarmDraft, robots: Collection[str]) -> list[Problem]:
 
 
 def _guest_problems(draft: SwarmDraft, guests: Sequence[str]) -> list[Problem]:
-    """Return why robots cannot be guests of the swarm."""
+    """Return the problems that prevent robots from joining as guests."""
     found = []
     membership = draft.common.consensus.get('membership')
     if guests and (membership is None or text(membership) != 'open'):
@@ -149,7 +150,7 @@ def _worker(settings: Settings) -> dict[str, Value] | None:
 
 
 def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> Swarm:
-    """Return the swarm of a draft without problems."""
+    """Build the swarm from a valid draft."""
     on_damage = draft.storage.get('on_damage')
     return Swarm(
         name=draft.name,
@@ -170,13 +171,13 @@ def _finished(draft: SwarmDraft, file: Path, guests: tuple[RobotDraft, ...]) -> 
 
 
 def _folder(settings: Settings, base: Path) -> str:
-    """Return the folder that a section names, absolute; '' where it names none."""
+    """Return the absolute path of a section's `folder`, or '' if it is not set."""
     folder = settings.get('folder')
     return '' if folder is None or not folder.value else str(resolve(text(folder), base))
 
 
 def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) -> dict[str, Value]:
-    """Return the parameters with the files that they name as absolute paths."""
+    """Return the parameters with their file paths made absolute."""
     for parameter in section.parameters:
         name = parameters.get(parameter.name)
         if parameter.file and isinstance(name, str) and name:

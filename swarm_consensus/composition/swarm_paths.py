@@ -1,4 +1,4 @@
-"""Files that a swarm.yaml names: where they are looked for, and which are missing."""
+"""Resolves the file paths in a swarm.yaml and reports missing files."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ def resolve(name: str, folder: Path) -> Path:
     """
     Return the absolute path of a file that swarm.yaml names.
 
-    :param name: `package://<package>/<path>` below the share folder of a ROS package, a path
-        with `~` or variables, an absolute one, or one relative to `folder`.
-    :param folder: the folder of swarm.yaml.
+    :param name: `package://<package>/<path>` in a ROS package's share directory, a path with `~` or
+        variables, an absolute path, or one relative to `folder`.
+    :param folder: the directory of swarm.yaml.
     :raises ValueError: no such package, user or variable.
     """
     if name.startswith(PACKAGE_SCHEME):
@@ -30,9 +30,9 @@ def resolve(name: str, folder: Path) -> Path:
 
 def expanded(name: str) -> Path:
     """
-    Return a path with its `~`, `~user`, `$VARIABLE` and `${VARIABLE}` replaced, as a shell would.
+    Expand `~`, `~user`, `$VARIABLE` and `${VARIABLE}` in a path, as a shell would.
 
-    :raises ValueError: no such user or variable; it would become a folder of that name.
+    :raises ValueError: the user or variable is unknown; it would otherwise become a directory name.
     """
 
     def value(found: re.Match[str]) -> str:
@@ -57,10 +57,10 @@ def expanded(name: str) -> Path:
 
 def package_share(package: str) -> Path:
     """
-    Return the share folder of a ROS package.
+    Return the share directory of a ROS package.
 
-    Looked for as ament does, then in the Python environment (where `pip install` puts it), then,
-    for this package, in its source tree.
+    Searches the ament prefixes, then the Python environment (where `pip install` puts it), then,
+    for this package, its source tree.
 
     :raises ValueError: no such package.
     """
@@ -82,7 +82,7 @@ def _prefixes() -> Iterator[Path]:
 
 
 def missing(path: Path) -> str:
-    """Return what is wrong with a file that is wanted at a path, or the empty string."""
+    """Return why a path is not a readable file, or '' if it is."""
     if path.is_file():
         return '' if os.access(path, os.R_OK) else f'{path} cannot be read'
     if path.is_dir():

@@ -1,4 +1,4 @@
-"""Reads the shape of a whole swarm.yaml into a draft."""
+"""Reads the tree of a whole swarm.yaml into a draft."""
 
 from __future__ import annotations
 
@@ -43,24 +43,24 @@ from swarm_consensus.composition.worker_parameters import WORKER_TYPE
 from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tree
 from swarm_consensus.decision.policy import labels_max
 
-# The nodes that give evidence, by the section with their settings.
+# The nodes that provide evidence, by the section that configures them.
 _NODES = {INFERENCE.where: INFERENCE_NODE, JUDGE.where: AGENT_NODE}
 _TEXT = Parameter('name', '', 'A name.')
 _FRAME_BYTES_MAX = next(p.default for p in CONSENSUS.parameters if p.name == 'frame_bytes_max')
 
 
 class SwarmReader(SectionReader):
-    """Reads one file; what is wrong gathers in `problems`."""
+    """Reader for one file, which collects errors in `problems`."""
 
     def __init__(self) -> None:
         super().__init__()
-        # What is said of the workers of all robots.
+        # Settings that are common to all robots.
         self._worker: Settings = {}
         self._gate: Settings = {}
         self._judges: tuple[InferenceDraft, ...] = ()
 
     def draft(self, tree: Fields) -> SwarmDraft:
-        """Return what the file says; where it says it wrongly, what could be understood."""
+        """Return the draft of the file, omitting its invalid parts."""
         for field in tree:
             if field.key not in TOP_KEYS:
                 self.unknown(field, '', TOP_KEYS)
@@ -92,7 +92,7 @@ class SwarmReader(SectionReader):
         return {} if field is None else self.settings(field.value, section, key)
 
     def _name(self, field: Field, kind: NameKind, path: str) -> Setting | None:
-        """Return a name that will do, or None and a note."""
+        """Return a valid name, or record a problem and return None."""
         setting = self.value(_TEXT, field.value, path, field.line)
         problem = '' if setting is None else name_problem(kind, text(setting), path)
         if problem:
@@ -139,7 +139,7 @@ class SwarmReader(SectionReader):
     def _subjects(self, tree: Fields, consensus: Settings) -> tuple[SubjectDraft, ...]:
         field = tree.get('subjects')
         if field is None:
-            # Tasks, missions and keys need none.
+            # Subjects are optional: tasks, missions and keys work without them.
             return ()
         found = []
         for entry in self.fields(field.value, 'subjects'):
@@ -147,18 +147,18 @@ class SwarmReader(SectionReader):
             problem = name_problem(NameKind.SUBJECT, entry.key, path)
             if problem:
                 self.note(entry.line, problem)
-            # Thousands of labels are not read one by one to be refused.
+            # Skip parsing thousands of labels that are rejected anyway.
             besides = ('labels',) if self._too_many_labels(entry.value, path, consensus) else ()
             settings = self.settings(entry.value, SUBJECT, path, besides=besides)
             found.append(SubjectDraft(Setting(entry.key, entry.line, path), settings))
         return tuple(found)
 
     def _named(self, key: str, field: Field | None, section: Section) -> dict[str, Settings]:
-        """Return the settings of each stream, or of each kind of memories."""
+        """Return the settings of each stream or memory kind."""
         found: dict[str, Settings] = {}
         for entry in () if field is None else self.fields(field.value, key):
             path = f'{key}.{entry.key}'
-            # It is the name of a folder, or a part of the name of a parameter.
+            # The key is used as a directory name or as part of a parameter name.
             problem = name_problem(NameKind.ROBOT, entry.key, path)
             if problem:
                 self.note(entry.line, problem)
@@ -166,7 +166,7 @@ class SwarmReader(SectionReader):
         return found
 
     def _too_many_labels(self, tree: Tree, path: str, consensus: Settings) -> bool:
-        """Note where evidence on the labels of a subject would not fit into a frame."""
+        """Return True and record a problem if a subject's evidence would not fit in a frame."""
         labels = tree.get('labels') if isinstance(tree, Fields) else None
         if labels is None or not isinstance(labels.value, Items):
             return False
@@ -278,7 +278,7 @@ class SwarmReader(SectionReader):
     def _worker_settings(self, field: Field | None, path: str) -> dict[str, Setting]:
         if field is None:
             return {}
-        if isinstance(field.value, Text) and not field.value.empty:  # just its type
+        if isinstance(field.value, Text) and not field.value.empty:  # shorthand for the type
             setting = self.value(WORKER_TYPE, field.value, path, field.line)
             return {} if setting is None else {'type': setting}
         return self.settings(field.value, WORKER, path)
@@ -286,7 +286,7 @@ class SwarmReader(SectionReader):
     def _models(
         self, field: Field | None, path: str, section: Section
     ) -> tuple[InferenceDraft, ...]:
-        """Return the nodes of a list, each with a model."""
+        """Read a list of inference or agent nodes."""
         if field is None:
             return ()
         items = self.items(field.value, path)
@@ -311,7 +311,7 @@ class SwarmReader(SectionReader):
     def _own_models(
         self, robot: Fields, path: str, section: Section, shared: Sequence[InferenceDraft]
     ) -> tuple[InferenceDraft, ...]:
-        """Return a robot's nodes with models: a list of its own, or changes to those of all."""
+        """Return a robot's model nodes: its own list, or the common nodes with its overrides."""
         field, path = robot.get(section.where), f'{path}.{section.where}'
         if field is None:
             return tuple(shared)

@@ -1,8 +1,8 @@
 """
 The parameters of consensus_node for tasks, each declared once.
 
-Robots compare bids, or figure out for all what each of them would do: what goes into that is
-`alike`. How long a robot keeps its tasks, and how it hears of bids, is its own affair.
+Robots compare bids or compute the whole assignment, so the inputs of those steps are marked
+`alike`. How long a robot keeps its tasks and how it receives bids may differ per robot.
 """
 
 from __future__ import annotations

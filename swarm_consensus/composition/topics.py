@@ -386,5 +386,5 @@ TOPICS: tuple[Name, ...] = (
     ),
 )
 
-# All that swarm.yaml can rename, under `topics`.
+# All names that swarm.yaml can remap under `topics`.
 NAMES = (*TOPICS, *SERVICES, *ACTIONS)

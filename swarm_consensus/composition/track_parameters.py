@@ -1,4 +1,4 @@
-"""The parameters of consensus_node for tracks of things, each declared once."""
+"""The object tracking parameters of consensus_node, each declared once."""
 
 from __future__ import annotations
 

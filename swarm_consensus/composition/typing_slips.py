@@ -1,7 +1,7 @@
 """
-What people who are new to YAML type or copy along, found where a file cannot be parsed.
+Detects common typing and copy-paste mistakes in a YAML file that fails to parse.
 
-A parser names what it expected. These name what stands there, and what to write.
+A parser reports what it expected; these messages say what was found and how to fix it.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import re
 from swarm_consensus.composition.problems import Problem
 
 _KEY = r'^\s*(?:- +)?[\w.]+'
-# Each with what is said of the line; {0}: the part that was found.
+# Pairs of pattern and message; {0} is the matched text.
 _SLIPS = tuple(
     (re.compile(pattern), said)
     for pattern, said in (
@@ -27,15 +27,16 @@ _SLIPS = tuple(
         (r'[^\s,;]([,;])\s*(?:#.*)?$', 'ends with "{0}"; lines of YAML end without'),
     )
 )
-# Quotes that word processors make. A closing single one is an apostrophe as well.
+# Curly quotes from word processors. The closing single quote is omitted, as it is also an
+# apostrophe.
 _CURLY_FIRST = tuple('\u201c\u201d\u201e\u201f\u2018\u201a\u201b\u00ab\u00bb')
 _CURLY_LAST = tuple('\u201c\u201d\u201e\u201f\u00ab\u00bb')
-# Commas of East Asian keyboards.
+# Commas from East Asian keyboards.
 _WIDE_COMMAS = re.compile('[\uff0c\u3001]')
 
 
 def straight(words: str) -> str:
-    """Return a text without the quotes of a word processor around it."""
+    """Return a text without its surrounding curly quotes."""
     if not (words.startswith(_CURLY_FIRST) or words.endswith(_CURLY_LAST)):
         return words
     return words.strip(''.join(_CURLY_FIRST) + '\u2019 ')
@@ -43,9 +44,9 @@ def straight(words: str) -> str:
 
 def mistyped(words: str, listed: bool) -> str:
     """
-    Return what in a text without quotes is a letter to YAML, though people mean something by it.
+    Return a message if an unquoted value has punctuation that YAML treats as plain text.
 
-    :param listed: whether it is an item between brackets, where commas part.
+    :param listed: whether it is an item of a bracketed list, where commas are separators.
     """
     if straight(words) != words:
         return f'{words} has curly quotes, which are letters to YAML; write "{straight(words)}"'
@@ -59,11 +60,11 @@ def mistyped(words: str, listed: bool) -> str:
 
 def slip(lines: Sequence[str], number: int) -> Problem | None:
     """
-    Return what was probably mistyped.
+    Return the likely typing mistake behind a parse error, or None.
 
-    :param lines: of the file.
-    :param number: of the line at which it cannot be parsed, from 1. What is wrong may stand in the
-        one before it, which a parser then takes to go on.
+    :param lines: lines of the file.
+    :param number: 1-based line of the parse error. The mistake may be in the previous line, which
+        the parser then treats as continuing.
     """
     before = [n for n, line in enumerate(lines[: number - 1], 1) if line.strip(' ')[:1] not in '#']
     for candidate in (number, *before[-1:]):

@@ -1,8 +1,8 @@
 """
-Whether a value fits a parameter, in one place.
+Validation of values against parameter declarations.
 
-Used by the nodes at start-up and on `ros2 param set`, and open to whoever reads values from a
-file. Errors say what the value is, what it may be, and what it is for.
+Used by the nodes at start-up and on `ros2 param set`, and by code that reads values from a file.
+Errors state the value, the allowed values and the parameter's purpose.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ TYPE_NAMES = {bool: 'true or false', int: 'a whole number', float: 'a number', s
 
 
 def element_type(parameter: Parameter) -> type:
-    """Type of the value, or of its elements where the parameter is a list."""
+    """Return the type of the value, or of its elements if the parameter is a list."""
     default = parameter.default
     if isinstance(default, list):
         return type(default[0]) if default else parameter.element
@@ -29,10 +29,10 @@ def check_value(parameter: Parameter, value: object) -> Value:
     """
     Check a value against its declaration.
 
-    :param value: what a file, a command line or a parameter service gave. A whole number is
-        taken where a fraction is wanted; nothing else is converted.
-    :return: the value, in the type of the parameter.
-    :raises ValueError: with a sentence that names the parameter and says what to change.
+    :param value: value from a file, a command line or a parameter service. An integer is accepted
+        for a float; nothing else is converted.
+    :return: the value, converted to the parameter's type.
+    :raises ValueError: the value is invalid; the message names the parameter and the fix.
     """
     if not isinstance(parameter.default, list):
         if isinstance(value, (list, tuple)):
@@ -47,12 +47,12 @@ def _check_one(parameter: Parameter, value: object) -> bool | int | float | str:
     kind = element_type(parameter)
     if kind is float and isinstance(value, int) and not isinstance(value, bool):
         value = float(value)
-    # bool is a subclass of int, and `true` is no whole number.
+    # Compare exact types: bool is a subclass of int, but `true` is not an integer.
     if type(value) is not kind:
         hint = '; put it in quotes' if kind is str and value is not None else ''
         raise ValueError(_wrong(parameter, value, describe_element(parameter) + hint))
     if isinstance(value, (int, float)) and not isinstance(value, bool):
-        if not parameter.minimum <= value <= parameter.maximum:  # also refuses nan
+        if not parameter.minimum <= value <= parameter.maximum:  # also rejects NaN
             given = _with_unit(parameter, value)
             raise ValueError(
                 f'{parameter.name} is {given}, but must be {describe_range(parameter)}. '
@@ -65,7 +65,7 @@ def _check_one(parameter: Parameter, value: object) -> bool | int | float | str:
 
 
 def describe_range(parameter: Parameter) -> str:
-    """Range in words: 'between 1 and 5 s', 'at least 0', or '' where there is none."""
+    """Describe the range: 'between 1 and 5 s', 'at least 0', or '' if unbounded."""
     low, high = parameter.minimum, parameter.maximum
     if math.isinf(low) and math.isinf(high):
         return ''
@@ -77,7 +77,7 @@ def describe_range(parameter: Parameter) -> str:
 
 
 def describe_element(parameter: Parameter) -> str:
-    """What one value, or one element of a list, must be: 'a number between 0 and 60 s'."""
+    """Describe a valid value or list element, such as 'a number between 0 and 60 s'."""
     if parameter.choices:
         return 'one of ' + ', '.join(repr(choice) for choice in parameter.choices)
     words = TYPE_NAMES[element_type(parameter)]
@@ -88,13 +88,13 @@ def describe_element(parameter: Parameter) -> str:
 
 
 def describe_type(parameter: Parameter) -> str:
-    """What the value must be, lists included: 'a list, each text'."""
+    """Describe a valid value, including lists, such as 'a list, each text'."""
     element = describe_element(parameter)
     return f'a list, each {element}' if isinstance(parameter.default, list) else element
 
 
 def format_number(value: float) -> str:
-    """Short text of a number; whole numbers in full, never as 1e+06."""
+    """Format a number compactly, writing integers in full rather than as 1e+06."""
     if math.isfinite(value) and value == int(value) and abs(value) < 1e15:
         return str(int(value))
     return f'{value:g}'

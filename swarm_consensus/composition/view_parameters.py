@@ -1,10 +1,10 @@
-"""The parameters of view_node, each declared once, and the name of what it publishes."""
+"""The parameters of view_node, each declared once, and the name of its topic."""
 
 from __future__ import annotations
 
 from swarm_consensus.composition.parameter import Parameter
 
-# Relative to its namespace, as it is the picture of one swarm.
+# Relative to the node's namespace, since the markers show a single swarm.
 MARKERS_TOPIC = 'swarm_markers'
 
 VIEW_PARAMETERS: tuple[Parameter, ...] = (

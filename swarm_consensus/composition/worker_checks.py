@@ -1,4 +1,4 @@
-"""Whether what a swarm.yaml says of the workers of its robots will do together."""
+"""Consistency checks of the worker settings in swarm.yaml."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""The parameters of nav_worker, each declared once."""
+"""Parameter declarations of nav_worker."""
 
 from __future__ import annotations
 
 from swarm_consensus.composition.parameter import Parameter
 
-# In swarm.yaml, where it also chooses the program.
+# In swarm.yaml, this parameter also selects the worker program.
 WORKER_TYPE = Parameter(
     'type',
     'none',

@@ -1,5 +1,5 @@
 """
-The works of nav_worker as people write them: what is called for a task that needs a capability.
+Parser for the `works` parameter of nav_worker, which maps capabilities to ROS calls.
 
     pick=action:pick:my_interfaces/action/Pick {object: $task, place: {x: $x, y: $y}}
 """
@@ -16,7 +16,7 @@ import yaml
 from swarm_consensus.composition.problems import did_you_mean
 from swarm_consensus.protocols.values import value
 
-# Fields of a task that can stand in a call, as `$x`.
+# Task fields that a call can reference, such as `$x`.
 ARGUMENTS = ('task', 'x', 'y', 'z', 'work', 'worth', 'payload', 'group', 'order', 'data')
 FORM = '<capability>=action:<name>:<package>/action/<Type> {<field>: <value>}'
 _ENTRY = re.compile(
@@ -27,7 +27,7 @@ _ARGUMENT = re.compile(r'\$(\w+)')
 
 
 class Way(Enum):
-    """How a work is called; the value is the folder of the types."""
+    """Kind of ROS call; the value is the directory of its interface types."""
 
     ACTION = 'action'
     SERVICE = 'srv'
@@ -37,10 +37,10 @@ class Way(Enum):
 @value
 class Work:
     """
-    What is called for tasks that need a capability.
+    The ROS call to make for tasks that need a capability.
 
-    :param name: of the action, service or topic.
-    :param fields: of the goal, request or message; texts may hold arguments.
+    :param name: name of the action, service or topic.
+    :param fields: fields of the goal, request or message; strings may contain arguments.
     """
 
     capability: str
@@ -52,15 +52,15 @@ class Work:
 
     @property
     def title(self) -> str:
-        """Return what people call it."""
+        """Return a human-readable name."""
         return f"the {self.way.name.lower()} '{self.name}'"
 
 
 def works_from(entries: Iterable[str]) -> tuple[Work, ...]:
     """
-    Read the entries of the parameter `works`.
+    Parse the entries of the `works` parameter.
 
-    :raises ValueError: an entry that is none, with what to change.
+    :raises ValueError: an entry is invalid; the message suggests a fix.
     """
     found: dict[str, Work] = {}
     for entry in entries:
@@ -91,7 +91,7 @@ def _work(entry: str) -> Work:
 
 
 def filled(given: Any, arguments: Mapping[str, Any]) -> Any:
-    """Return fields with the arguments of a task; one that stands alone keeps its type."""
+    """Substitute task arguments into fields; a standalone argument keeps its type."""
     if isinstance(given, Mapping):
         return {name: filled(each, arguments) for name, each in given.items()}
     if isinstance(given, list):

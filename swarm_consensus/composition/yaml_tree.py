@@ -1,9 +1,9 @@
 """
-YAML read into a tree that remembers its lines, and that leaves scalars as they were written.
+YAML parser that preserves line numbers and the original text of scalars.
 
-A scalar stays text until a declaration says what it must be. So `labels: [yes, no]` are two words
-and not two booleans, `discovery: off` is a choice, and every error can name the line. Nothing is
-ever constructed from a tag. Anchors, aliases and merge keys (`<<`) work, within bounds.
+A scalar remains a string until a declaration gives its type. So `labels: [yes, no]` is two strings
+rather than two booleans, `discovery: off` is a choice, and every error has a line number. Tags
+never construct objects. Anchors, aliases and merge keys (`<<`) are supported, within limits.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from swarm_consensus.protocols.typed_text import decoded, plain
 from swarm_consensus.protocols.values import value
 
 FILE_BYTES_MAX = 1_000_000
-# Aliases of aliases grow without end; no swarm needs trees like that.
+# Nested aliases can expand without bound, so limit the tree size.
 NODES_MAX = 100_000
 DEPTH_MAX = 20
 
@@ -29,7 +29,7 @@ _PLAIN_TAGS = tuple(
     for name in ('str', 'int', 'float', 'bool', 'null', 'timestamp', 'map', 'seq', 'merge', 'value')
 )
 _NULL = 'tag:yaml.org,2002:null'
-# What the parser says of lines that are indented wrongly.
+# Parser error messages that indicate wrong indentation.
 _INDENTATION = (
     'mapping values are not allowed here',
     "expected <block end>, but found '<block mapping start>'",
@@ -41,8 +41,8 @@ class Text:
     """
     A scalar.
 
-    :param quoted: whether it stood in quotes or was written as a block.
-    :param empty: nothing stood there, or `null` or `~` did.
+    :param quoted: whether the scalar was quoted or written as a block.
+    :param empty: whether the value was missing, `null` or `~`.
     """
 
     text: str
@@ -61,7 +61,7 @@ class Items:
 
 @value
 class Field:
-    """One `key: value` of a mapping; `line` is that of the key."""
+    """One `key: value` pair of a mapping; `line` is the line of the key."""
 
     key: str
     value: Tree
@@ -70,7 +70,7 @@ class Field:
 
 @value
 class Fields:
-    """A mapping; each key once."""
+    """A mapping with unique keys."""
 
     fields: tuple[Field, ...]
     line: int
@@ -79,7 +79,7 @@ class Fields:
         return iter(self.fields)
 
     def get(self, key: str) -> Field | None:
-        """Return the field of that key."""
+        """Return the field with the given key."""
         return next((field for field in self.fields if field.key == key), None)
 
 
@@ -90,9 +90,9 @@ def read_text(path: Path, shown: str, kind: str = 'swarm.yaml') -> str:
     """
     Return the text of a file.
 
-    :param shown: the file as the user named it, for errors.
-    :param kind: what it should be.
-    :raises SwarmFileError: it is not there, not readable, too large or not UTF-8.
+    :param shown: file name as the user typed it, for error messages.
+    :param kind: expected kind of file.
+    :raises SwarmFileError: the file is missing, unreadable, too large or not UTF-8.
     """
     try:
         with path.open('rb') as file:
@@ -119,19 +119,19 @@ def parse(text: str, shown: str, kind: str = 'swarm.yaml') -> tuple[Tree | None,
     """
     Parse one YAML document.
 
-    :param shown: the file as the user named it, for errors.
-    :param kind: what it should be.
-    :returns: the tree (None where the document is empty) and the problems that left a tree.
-    :raises SwarmFileError: no YAML, or beyond the bounds.
+    :param shown: file name as the user typed it, for error messages.
+    :param kind: expected kind of file.
+    :returns: the tree (None if the document is empty) and the non-fatal problems.
+    :raises SwarmFileError: the text is invalid YAML or exceeds the limits.
     """
-    # Who wants an odd space or an invisible character in a text writes "\\_" or "\\u200b".
+    # Unusual spaces and invisible characters must be escaped, as in "\\_" or "\\u200b".
     text = plain(text)
     try:
         node = compose(text)
     except yaml.MarkedYAMLError as error:
         raise SwarmFileError(shown, [_syntax_problem(error, text, kind)]) from None
     except yaml.reader.ReaderError as error:
-        # Control characters; its position counts characters.
+        # Raised for control characters; `position` is a character offset.
         line = text[: error.position].count('\n') + 1
         message = (
             f'character #x{error.character:04x} is not allowed in YAML; delete it, or save the '
@@ -147,18 +147,18 @@ def parse(text: str, shown: str, kind: str = 'swarm.yaml') -> tuple[Tree | None,
 
 
 def compose(text: str) -> yaml.Node | None:
-    """Return the root; by libyaml where it is, which is many times as fast."""
+    """Return the root node, using the much faster libyaml if available."""
     if yaml.__with_libyaml__:
-        # What it does not take, the other one says in words that people know.
+        # On failure, fall back to the Python parser, whose errors are more familiar.
         with contextlib.suppress(yaml.YAMLError):
-            # It calls itself for each level, and the stack of a process ends without an exception.
+            # libyaml is recursive, and a stack overflow crashes the process without an exception.
             if _depth(text) <= DEPTH_MAX:
                 return yaml.compose(text, Loader=yaml.CSafeLoader)
     return yaml.compose(text, Loader=yaml.SafeLoader)
 
 
 def _depth(text: str) -> int:
-    """Return how deeply a text is nested, or a number beyond the bound."""
+    """Return the nesting depth of a text, stopping once it exceeds the limit."""
     depth = deepest = 0
     for event in yaml.parse(text, Loader=yaml.CSafeLoader):
         if isinstance(event, yaml.CollectionStartEvent):
@@ -184,7 +184,7 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, kind: str) -> Proble
                 return Problem(number, 'indented with a tab; YAML wants spaces')
     if (error.context or '').startswith('expected a single document'):
         return Problem(line, f'a second document (`---`); a {kind} has one')
-    # Inside of brackets lines may end and begin as they like.
+    # Indentation does not matter inside brackets.
     if 'flow' not in (error.context or '') and (slipped := slip(lines, line)):
         return slipped
     problem = (error.problem or error.context or 'cannot be parsed').strip()
@@ -197,7 +197,7 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, kind: str) -> Proble
 
 
 class _Walk:
-    """Turns pyyaml's nodes into a tree; finds duplicate keys, foreign tags, endless aliases."""
+    """Tree builder that detects duplicate keys, unknown tags and recursive aliases."""
 
     def __init__(self, shown: str) -> None:
         self.problems: list[Problem] = []
@@ -208,7 +208,7 @@ class _Walk:
         """
         Return the tree below a node.
 
-        :param listed: whether it is an item between brackets.
+        :param listed: whether the node is an item of a bracketed list.
         """
         line = node.start_mark.line + 1
         self._count += 1
@@ -229,7 +229,7 @@ class _Walk:
         return Text(self._words(node, listed), quoted, node.tag == _NULL and not quoted, line)
 
     def _words(self, node: yaml.ScalarNode, listed: bool = False) -> str:
-        """Return the text of a scalar; what is a part of it to YAML alone is noted."""
+        """Return the text of a scalar and report likely typos that YAML accepts."""
         words = str(node.value)
         if node.style or not (message := mistyped(words, listed)):
             return words

@@ -1,6 +1,6 @@
 """
-Subjects and their policies: from the robots' evidence to a proposal, and from the log to decisions.
+Subjects and policies: turning evidence into proposals and the log into decisions.
 
-No clock, thread or file here: time comes in as integer nanoseconds, every function is determined
-by what it is given. Imports `protocols` only.
+This package uses no clocks, threads or files. Time is passed in as integer nanoseconds, and every
+function is deterministic. It imports only `protocols`.
 """

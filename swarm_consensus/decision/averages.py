@@ -1,10 +1,10 @@
 """
-Fusion by sums: what a robot puts in, and what the sums over all robots say.
+Sum-based fusion: each robot's contribution and the result of summing them.
 
-The pools are sums of one vector a robot (fusion.py), so a swarm of any size can fuse by adding
-(protocols/fusion/averaging.py). A vector holds, for each label, the weighted probability, and for
-the log-linear pool the weighted log-likelihood before these; then the weight, and the weighted sum
-of the squared probabilities, of which the spread is made.
+The pools are sums of one vector per robot (fusion.py), so a swarm of any size can fuse by addition
+(protocols/fusion/averaging.py). A vector contains, in order: the weighted log-likelihoods
+(log-linear pool only), the weighted probabilities, the weight, and the weighted sum of squared
+probabilities, which gives the spread.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ import numpy as np
 
 from swarm_consensus.decision.fusion import LOG_RATIO_MIN, Floats, normalise
 
-# Rules that are sums; a median is none.
+# Rules that can be computed as sums, unlike the median.
 AVERAGED_RULES = ('log_linear', 'linear')
 
 
 def width(rule: str, labels: int) -> int:
-    """Return how many numbers a robot puts in."""
+    """Return the length of a robot's vector."""
     return labels * (2 if rule == 'log_linear' else 1) + 2
 
 
 def bounded(log_likelihood: Sequence[float]) -> Floats:
-    """Return evidence with 0 for its best label, and LOG_RATIO_MIN at least for the others."""
+    """Shift evidence so that the best label is 0, and clamp it to LOG_RATIO_MIN."""
     row = np.array(log_likelihood, dtype=np.float64)
     row -= row.max()
     return np.asarray(np.maximum(row, LOG_RATIO_MIN), dtype=np.float64)
@@ -34,7 +34,7 @@ def bounded(log_likelihood: Sequence[float]) -> Floats:
 
 def components(rule: str, log_likelihood: Sequence[float], weight: float) -> Floats:
     """
-    Return what a robot puts in.
+    Return the vector that a robot contributes.
 
     :param rule: one of AVERAGED_RULES.
     :param log_likelihood: natural log, finite.
@@ -51,10 +51,10 @@ def components(rule: str, log_likelihood: Sequence[float], weight: float) -> Flo
 
 def pooled(rule: str, sums: Floats, labels: int) -> tuple[Floats, float] | None:
     """
-    Return what the sums of what all robots put in say.
+    Compute the pooled result from the sum of all robots' vectors.
 
     :param sums: shape (width,).
-    :returns: probabilities of the labels, and the spread; None: there is no weight in them.
+    :returns: the label probabilities and the spread, or None if the total weight is zero.
     """
     weight = float(sums[-2])
     if weight <= 0.0:

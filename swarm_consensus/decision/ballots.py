@@ -1,8 +1,8 @@
 """
-What robots put into one instance of the agreed level, and what comes out of it.
+Ballots and outcomes of one consensus instance at the agreed level.
 
-An instance is one epoch of one subject. Every robot puts in a ballot; all correct robots judge the
-same ballots by the same rule (rules.py), and so hold the same outcome, byte by byte.
+An instance is one epoch of one subject. Every robot submits a ballot. All correct robots evaluate
+the same ballots with the same rule (rules.py), so their outcomes are byte-identical.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)
 @value
 class Ballot:
     """
-    What one robot puts in. `Ballot()` is an abstention.
+    The input of one robot. `Ballot()` is an abstention.
 
-    :param labels_hash: hash of the labels that the evidence is over; 0: no evidence.
-    :param log_likelihood: natural-log likelihood of each label; (): no evidence.
-    :param late: the deadline of the subject has passed at this robot.
-    :param choice: text that is proposed, a label where the subject has labels; '': none.
-    :param value: bytes that are proposed.
-    :param expected_revision: the proposal counts only where the subject stands at this revision;
-        ANY_REVISION: at any.
-    :param request_id: of the request that the proposal comes from; '': none.
+    :param labels_hash: hash of the labels that the evidence covers; 0 without evidence.
+    :param log_likelihood: natural-log likelihood of each label; () without evidence.
+    :param late: whether the subject's deadline has passed on this robot.
+    :param choice: proposed text, or ''; must be a label if the subject has labels.
+    :param value: proposed bytes.
+    :param expected_revision: revision that the subject must have for the proposal to count, or
+        ANY_REVISION.
+    :param request_id: ID of the request that made the proposal, or ''.
     """
 
     labels_hash: int = 0
@@ -42,24 +42,24 @@ class Ballot:
 
     @property
     def proposes(self) -> bool:
-        """Return whether there is a proposal in it."""
+        """Return whether the ballot contains a proposal."""
         return bool(self.choice or self.value)
 
     @property
     def spoke(self) -> bool:
-        """Return whether there is anything in it that a rule could count."""
+        """Return whether the ballot contains evidence or a proposal."""
         return bool(self.log_likelihood) or self.proposes
 
 
 @value
 class RequestEnd:
     """
-    What an epoch did with the proposal of one robot's ballot.
+    Result of one robot's proposal in an epoch.
 
-    :param robot: whose ballot it was; another robot may have written the same id into its own.
-    :param status: DECIDED or LOW_CONFIDENCE: what was proposed is in force; REFUSED: it did not
-        count, or something else was decided; UNDECIDED: it counted, and the epoch decided nothing.
-    :param reason: in words, where it was refused.
+    :param robot: robot that submitted the ballot; another robot may use the same request ID.
+    :param status: DECIDED or LOW_CONFIDENCE if the proposal is in force; REFUSED if it did not
+        count or something else was decided; UNDECIDED if it counted but the epoch decided nothing.
+    :param reason: reason for a refusal.
     """
 
     robot: str
@@ -71,21 +71,22 @@ class RequestEnd:
 @value
 class Outcome:
     """
-    What an epoch of a subject ended with, and the decision in force after it.
+    Result of one epoch of a subject, and the decision in force after it.
 
-    :param epoch: from 1.
-    :param status: of this epoch: DECIDED, LOW_CONFIDENCE or UNDECIDED.
-    :param reason: why the epoch decided nothing; '' where it decided.
-    :param requests: what became of the proposals with a request id, in order of the robots.
-    :param revision: how many decisions the subject has had, of which the newest is in force; 0:
-        none. An epoch that confirms what is in force leaves it.
-    :param decided_epoch: in which the decision in force was made; 0: none.
-    :param decided_status: DECIDED or LOW_CONFIDENCE, of the decision in force; UNDECIDED: none.
-    :param choice: in force.
-    :param value: in force.
-    :param confidence: of the decision in force, 0..1.
-    :param proposer: the first robot that proposed what is in force; '': it came from evidence.
-    :param voters: robots that stand behind the decision in force, in order.
+    :param epoch: epoch number, starting at 1.
+    :param status: status of this epoch: DECIDED, LOW_CONFIDENCE or UNDECIDED.
+    :param reason: why the epoch decided nothing; '' if it decided.
+    :param requests: results of the proposals that have a request ID, in robot order.
+    :param revision: number of decisions on the subject so far; the newest is in force. An epoch
+        that confirms the current decision does not increment it.
+    :param decided_epoch: epoch of the current decision; 0 if there is none.
+    :param decided_status: status of the current decision, DECIDED or LOW_CONFIDENCE; UNDECIDED if
+        there is none.
+    :param choice: choice of the current decision.
+    :param value: value of the current decision.
+    :param confidence: confidence of the current decision, 0..1.
+    :param proposer: first robot that proposed the current decision; '' if it came from evidence.
+    :param voters: robots that support the current decision, in order.
     """
 
     epoch: int
@@ -103,11 +104,11 @@ class Outcome:
 
     @property
     def request_ids(self) -> tuple[str, ...]:
-        """Return the request ids of the ballots, in order of the robots."""
+        """Return the request IDs of the ballots, in robot order."""
         return tuple([end.request_id for end in self.requests])
 
     def end_of(self, robot: str, request_id: str) -> RequestEnd | None:
-        """Return what became of a request that a robot put in; None: it was not in this epoch."""
+        """Return the result of a robot's request, or None if it was not in this epoch."""
         for end in self.requests:
             if end.robot == robot and end.request_id == request_id:
                 return end
@@ -115,19 +116,19 @@ class Outcome:
 
 
 def in_force(subject: str, outcome: Outcome) -> Decision | None:
-    """Return the decision in force after an epoch; None: the subject has none yet."""
+    """Return the decision in force after an epoch, or None if there is none yet."""
     if not outcome.revision:
         return None
     return _decision(subject, outcome, outcome.decided_status, '')
 
 
 def answer(subject: str, outcome: Outcome, end: RequestEnd) -> Decision:
-    """Return the answer to a request: the decision in force, with what became of the request."""
+    """Return the response to a request: the current decision with the request's status."""
     return _decision(subject, outcome, end.status, end.reason or outcome.reason)
 
 
 def _decision(subject: str, outcome: Outcome, status: Status, reason: str) -> Decision:
-    # Place and term are those of a log, and the latency is each robot's own.
+    # Index and term apply only to the log, and each robot measures its own latency.
     return Decision(
         subject=subject,
         revision=outcome.revision,

@@ -1,9 +1,9 @@
 """
-Whether one replicated state came of another by more entries, as far as the two can tell.
+Best-effort check that one replicated state descends from another.
 
-Whatever a command leaves in the state says which entry left it. What the newer state has from an
-entry that the older one has applied as well, the older one must have, too: since then it has only
-been kept. Where it has not, the two come of different logs.
+Everything that a command stores is tagged with its log index. If the newer state holds an item from
+an entry that the older state has also applied, the older state must hold it too. Otherwise the two
+states come from different logs.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarm_consensus.decision.state_image import (
 
 
 def descends(newer: AnyImage, older: AnyImage) -> bool:
-    """Return whether nothing in the newer state says that it did not come of the older one."""
+    """Return whether the newer state is consistent with descending from the older one."""
     known = set(_traces(older))
     last = _state_of(older).index
     return all(each in known for each in _traces(newer) if each[0] <= last)
@@ -32,7 +32,7 @@ def _state_of(image: AnyImage) -> StateImage:
 
 
 def _traces(image: AnyImage) -> Iterator[tuple[int, object, object]]:
-    """Give for all that is left of entries the number of the entry, and what it is."""
+    """Yield the log index and an identifier for each item that entries left in the state."""
     state = _state_of(image)
     for name, _, _, used_index in state.sessions:
         yield used_index, 'session', name

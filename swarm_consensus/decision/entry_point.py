@@ -1,9 +1,9 @@
 """
-A user's own rule: `package.module:function`, looked for when a node is configured, called when
-robots judge their ballots (docs/agreed.md).
+User-defined rules (`package.module:function`), loaded when a node is configured and called when
+robots evaluate their ballots (docs/agreed.md).
 
-Whatever the function does, robots go on: an exception and a result that is none become an epoch
-that decided nothing. The reason says no more than is equal on every robot.
+A faulty rule never stops a robot: an exception or an invalid result produces an undecided epoch.
+The reason contains only details that are identical on every robot.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.rule_names import rule_problem
 from swarm_consensus.decision.types import Level
 
-# Bounds of what a rule may choose; outcomes travel to robots that were away.
+# Size limits of a rule's result, because outcomes are sent to robots that were offline.
 CHOICE_CHARACTERS_MAX = 256
 VALUE_BYTES_MAX = 32_768
 
@@ -31,15 +31,15 @@ _RETURNS = 'a rule returns None, (choice, confidence) or (choice, confidence, va
 
 
 class RuleError(Exception):
-    """A user's rule gave no usable result; the text is equal on every robot."""
+    """A user-defined rule gave no usable result; the message is the same on every robot."""
 
 
 @functools.cache
 def load_rule(name: str) -> UserRule:
     """
-    Return the function of an entry point, looked for once.
+    Load and cache the function of an entry point.
 
-    :raises ValueError: what is wrong, and what to change; begins with `is 'name', ...`.
+    :raises ValueError: describes the problem and the fix; starts with `is 'name', ...`.
     """
     if problem := rule_problem(name, Level.AGREED):
         raise ValueError(problem)
@@ -50,9 +50,9 @@ def load_rule(name: str) -> UserRule:
 @functools.cache
 def load_scoring(name: str) -> UserScoring:
     """
-    Return the function of an entry point that scores paths; see `load_rule`.
+    Load the path-scoring function of an entry point; see `load_rule`.
 
-    :raises ValueError: what is wrong, and what to change; begins with `is 'name', ...`.
+    :raises ValueError: describes the problem and the fix; starts with `is 'name', ...`.
     """
     if problem := rule_problem(name, Level.AGREED):
         raise ValueError(problem)
@@ -61,7 +61,7 @@ def load_scoring(name: str) -> UserScoring:
 
 
 def _function(name: str, arguments: tuple[Any, Any], words: str) -> Any:
-    """Return a function that takes such arguments."""
+    """Import a function and check that it accepts the given arguments."""
     module_name, _, path = name.partition(':')
     found = _module(name, module_name)
     for number, word in enumerate(path.split('.')):
@@ -79,7 +79,7 @@ def _function(name: str, arguments: tuple[Any, Any], words: str) -> Any:
     except TypeError as error:
         raise ValueError(f"is '{name}', which must take two arguments, {words}: {error}") from None
     except ValueError:
-        # Built into the interpreter, with no signature to look at; the call will tell.
+        # Built-in functions may have no signature; a mismatch then shows up in the call.
         pass
     return found
 
@@ -97,7 +97,7 @@ def _module(name: str, module_name: str) -> Any:
         raise ValueError(
             f"is '{name}', but {module_name} imports '{missing}', which this robot does not have"
         ) from None
-    # The module is the user's: any error in it is one of the configuration.
+    # Any error in the user's module is a configuration error.
     except (Exception, SystemExit) as error:
         raise ValueError(
             f"is '{name}', but importing {module_name} failed: {type(error).__name__}: {error}"
@@ -108,13 +108,12 @@ def call_rule(
     name: str, policy: Policy, votes: list[dict[str, Any]], subject: dict[str, Any]
 ) -> Result | None:
     """
-    Return what a user's rule says: choice, confidence and value; None: nothing.
+    Call a user-defined rule and return (choice, confidence, value) or None.
 
-    :param policy: of the subject; where it has labels the choice must be one.
-    :param votes: what robots said, in order of their names, as docs/agreed.md describes it. Made
-        for this call: the rule may do with it what it likes.
-    :param subject: the rest, as described there; likewise.
-    :raises RuleError: it cannot be loaded, raised, or returned nonsense.
+    :param policy: policy of the subject; if it has labels, the choice must be one of them.
+    :param votes: the robots' votes, sorted by name (docs/agreed.md). The rule may modify this copy.
+    :param subject: the subject's data (docs/agreed.md). The rule may modify this copy.
+    :raises RuleError: the rule cannot be loaded, raised an exception or returned an invalid result.
     """
     try:
         function = load_rule(name)
@@ -122,8 +121,8 @@ def call_rule(
         raise RuleError(f"the rule '{name}' cannot be loaded") from None
     try:
         result = function(votes, subject)
-    # A user's exception must not end the robot. Its text may hold addresses of objects, which
-    # differ between robots, so only its type and line are told.
+    # A user's exception must not crash the robot. Its message may contain object addresses, which
+    # differ between robots, so report only its type and line.
     except (Exception, SystemExit) as error:
         raise RuleError(
             f"the rule '{name}' raised {type(error).__name__}{_line(error, function)}"
@@ -132,7 +131,7 @@ def call_rule(
 
 
 def _line(error: BaseException, function: UserRule) -> str:
-    """Return where in the user's own file an exception came from."""
+    """Return the line of the user's file that raised an exception."""
     code = getattr(inspect.unwrap(function), '__code__', None)
     lines = []
     trace = error.__traceback__
@@ -162,7 +161,7 @@ def _checked(name: str, policy: Policy, result: object) -> Result:
     if isinstance(confidence, bool) or not isinstance(confidence, (int, float)):
         kind = type(confidence).__name__
         raise RuleError(f'{where} a confidence that is a {kind}; it must be a float')
-    if not 0 <= confidence <= 1:  # also refuses nan
+    if not 0 <= confidence <= 1:  # also rejects NaN
         raise RuleError(f'{where} a confidence of {confidence:g}; it must be from 0 to 1')
     if not isinstance(value, bytes):
         raise RuleError(f'{where} a value that is a {type(value).__name__}; it must be bytes')

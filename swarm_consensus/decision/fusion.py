@@ -1,14 +1,14 @@
 """
-Fusion rules: several robots' log-likelihoods over the same labels become one distribution.
+Fusion rules that combine the robots' log-likelihoods into one distribution.
 
-Log-linear pool: p(x) proportional to the product of p_i(x)^w_i, which is Bayes' rule under a flat
-prior when the observations are independent and the weights are 1 (Genest and Zidek, 1986).
-Linear pool: p(x) = sum of w_i p_i(x) / sum of w_i (Stone, 1961); more cautious, one robot that is
-sure and wrong cannot veto. Median: label by label the weighted median of the p_i(x), scaled to sum
-1; robots with less than half of the weight cannot move a label out of the range of the others,
-before it is scaled.
+Log-linear pool: p(x) is proportional to the product of p_i(x)^w_i, which is Bayes' rule with a flat
+prior if observations are independent and weights are 1 (Genest and Zidek, 1986). Linear pool: p(x)
+= sum of w_i p_i(x) / sum of w_i (Stone, 1961); it is more cautious, as one confidently wrong robot
+cannot veto. Median: the weighted median of p_i(x) per label, normalized to sum to 1; before
+normalization, robots with less than half the weight cannot move a label outside the range of the
+others.
 
-Weights fade with the age of the evidence where the subject has a half-life.
+If the subject has a half-life, weights decay with the age of the evidence.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from numpy.typing import NDArray
 
 Floats = NDArray[np.float64]
 
-# How far below its best label a robot's evidence may put another: exp(-80) is far below what any
-# sensor can know, and a bound keeps one robot from an everlasting veto.
+# Lower bound of a label's log-likelihood relative to the best label. exp(-80) is far below any
+# sensor's precision, and the bound prevents a permanent veto by one robot.
 LOG_RATIO_MIN = -80.0
-# Evidence never fades to nothing, so that weights can be divided by their sum.
+# Evidence never decays to zero, so weights can be divided by their sum.
 HALVINGS_MAX = 60.0
 
 
@@ -33,7 +33,7 @@ def normalise(log_weights: Floats) -> Floats:
     Return the probabilities of unnormalised natural-log weights.
 
     :param log_weights: shape (..., labels), finite.
-    :returns: same shape, each last axis sums to 1.
+    :returns: probabilities of the same shape that sum to 1 along the last axis.
     """
     shifted = np.exp(log_weights - log_weights.max(axis=-1, keepdims=True))
     return np.asarray(shifted / shifted.sum(axis=-1, keepdims=True), dtype=np.float64)
@@ -63,15 +63,15 @@ def median(log_likelihood: Floats, weights: Floats) -> Floats:
     ranked = np.take_along_axis(probabilities, order, axis=0)
     below = np.cumsum(weights[order], axis=0)
     half = below[-1] / 2.0
-    # The first with half of the weight up to it; where that is exactly half, the mean of it and
-    # the next, as of an even number of robots that count alike.
+    # Take the first value whose cumulative weight reaches half. At exactly half, average it with
+    # the next, as for an even number of equal weights.
     lower = np.argmax(below >= half, axis=0)
     upper = np.argmax(below > half, axis=0)
     labels = np.arange(probabilities.shape[1])
     middle = (ranked[lower, labels] + ranked[upper, labels]) / 2.0
     total = middle.sum()
     if total <= 0.0:
-        # Each label has less than half of the robots for it, and all of these are quite sure.
+        # No label has the support of half of the robots, and all robots are highly confident.
         return np.full(len(labels), 1.0 / len(labels))
     return np.asarray(middle / total, dtype=np.float64)
 
@@ -98,10 +98,10 @@ def fuse(rule: str, log_likelihood: Floats, weights: Floats) -> Floats:
 
 def spread(log_likelihood: Floats, weights: Floats) -> float:
     """
-    Return how far the robots are apart.
+    Return how much the robots disagree.
 
-    It is the root of the weighted mean square distance of their distributions from the mean of
-    them: 0 where all say the same, below 1 always.
+    The spread is the weighted RMS distance of their distributions from the mean. It is 0 if all
+    agree and always below 1.
     """
     probabilities = normalise(log_likelihood)
     mean = weights @ probabilities / weights.sum()
@@ -111,9 +111,9 @@ def spread(log_likelihood: Floats, weights: Floats) -> float:
 
 def fading(age_ns: int, half_life_ns: int) -> float:
     """
-    Return the factor on the weight of evidence of an age.
+    Return the weight factor for evidence of the given age.
 
-    :param half_life_ns: age at which evidence counts half; 0: it does not fade.
+    :param half_life_ns: age at which the weight is halved; 0 disables decay.
     """
     if not half_life_ns:
         return 1.0

@@ -1,19 +1,19 @@
-"""Which ways of spreading evidence go with which level and rule."""
+"""Valid combinations of gossip mode, level and rule."""
 
 from __future__ import annotations
 
 from swarm_consensus.decision.averages import AVERAGED_RULES
 from swarm_consensus.decision.types import Gossip, Level
 
-# The product cannot be robust, as nobody knows how many lie; its mean over the robots can.
+# The product cannot be made robust, since the number of liars is unknown; the mean can.
 ROBUST_RULES = ('log_linear',)
 
 
 def gossip_problem(gossip: Gossip, level: Level, rule: str) -> str:
     """
-    Return why evidence cannot spread so, and what to write instead; '' where it can.
+    Return why a gossip mode is invalid and how to fix it, or '' if it is valid.
 
-    The text goes on from the place of the setting: `subject.sign.gossip is 'x', ...`.
+    The message follows the setting's name: `subject.sign.gossip is 'x', ...`.
     """
     if gossip is Gossip.EXACT:
         return ''
@@ -31,16 +31,16 @@ def gossip_problem(gossip: Gossip, level: Level, rule: str) -> str:
 
 
 def least(liars: int) -> int:
-    """Return the fewest robots with which so many that lie can be outvoted."""
-    # No graph of n robots is more than n/2-robust, rounded up, and it takes 2f + 1.
+    """Return the minimum swarm size that tolerates this many lying robots."""
+    # A graph of n robots is at most ceil(n/2)-robust, and (2f + 1)-robustness is needed.
     return 4 * liars + 1
 
 
 def liars_problem(gossip: Gossip, liars: int, robots: int) -> str:
     """
-    Return why so many that lie cannot be outvoted; '' where they can, as `gossip_problem`.
+    Return why this many liars cannot be tolerated, or ''; see `gossip_problem`.
 
-    :param liars: as it was set; 0: as many as can be.
+    :param liars: configured number of liars; 0 means as many as possible.
     """
     wanted = least(max(liars, 1))
     if gossip is not Gossip.ROBUST or robots >= wanted:

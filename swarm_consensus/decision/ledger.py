@@ -1,8 +1,8 @@
 """
-Decisions by subject and in log order. Equal logs give equal ledgers on every robot.
+Ledger of decisions, by subject and in log order. Equal logs give equal ledgers.
 
-The decision in force of every subject is kept for ever; the history of decisions is kept as far
-back as its bounds reach, and says from which log index on it is whole.
+The current decision of each subject is kept forever. The history is bounded and records the log
+index from which it is complete.
 """
 
 from __future__ import annotations
@@ -18,22 +18,22 @@ from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.images import ImageError
 from swarm_consensus.protocols.values import value
 
-# Bounds of the history; part of the state machine, the same on every robot.
+# History limits. They are part of the state machine and must match on every robot.
 HISTORY_MAX = 10_000
 HISTORY_BYTES_MAX = 8 << 20
-# What a decision counts for beside its value.
+# Bytes counted per decision in addition to its value.
 DECISION_OVERHEAD_BYTES = 500
-# Places at the front of the list that may stand empty before they are given back.
+# Number of empty slots at the front of the list that triggers compaction.
 _SLACK = 1_000
 
-# Stands in such a place: it must not keep what was in it.
+# Placeholder for an empty slot, so that the dropped decision can be freed.
 _DROPPED = no_answer('', Level.COMMITTED, Status.UNDECIDED, 'no longer kept')
 
 _REASON = Bounds(length_max=1024)
 _SUBJECTS = Bounds(length_max=1_000_000)
 
-# subject, revision, choice, value, confidence, status, index, term, proposer, voters, latency in
-# s, reason; what goes into the log is always at the level COMMITTED
+# subject, revision, choice, value, confidence, status, index, term, proposer, voters, latency in s,
+# reason; the level of a logged decision is always COMMITTED
 DecisionRow = tuple[
     str, int, str, bytes, float, int, int, int, str, tuple[str, ...], float, Annotated[str, _REASON]
 ]
@@ -42,11 +42,11 @@ DecisionRow = tuple[
 @value
 class LedgerImage:
     """
-    A whole ledger; equal ledgers have equal images.
+    Image of a ledger; equal ledgers have equal images.
 
-    :param history_from: log index from which on the history is whole.
-    :param older: decisions in force from before that, in order of their indexes.
-    :param history: in log order.
+    :param history_from: log index from which the history is complete.
+    :param older: current decisions that precede `history_from`, in log order.
+    :param history: recent decisions, in log order.
     """
 
     history_from: int
@@ -56,10 +56,10 @@ class LedgerImage:
 
 class Ledger:
     """
-    Decisions by subject and in order.
+    Decisions, indexed by subject and in log order.
 
-    :ivar history_from: log index from which on `slice` gives every decision.
-    :ivar _history: in log order, from `_start` on.
+    :ivar history_from: log index from which `slice` returns every decision.
+    :ivar _history: decisions in log order, starting at `_start`.
     """
 
     def __init__(self) -> None:
@@ -75,21 +75,21 @@ class Ledger:
 
     @property
     def in_force(self) -> Mapping[str, Decision]:
-        """Return the decision in force for each subject; a view, not to be changed."""
+        """Return a read-only view of the current decision for each subject."""
         return self._by_subject
 
     def revision(self, subject: str) -> int:
-        """Return the revision at which a subject stands; 0: undecided."""
+        """Return the revision of a subject, or 0 if it is undecided."""
         decision = self._by_subject.get(subject)
         return 0 if decision is None else decision.revision
 
     def slice(self, from_index: int, count_max: int, value_bytes_max: int) -> Sequence[Decision]:
         """
-        Return decisions with index >= `from_index`, in log order, as far as they are kept.
+        Return the retained decisions with index >= `from_index`, in log order.
 
-        :param count_max: most decisions returned.
-        :param value_bytes_max: most bytes of values returned; one decision comes in any case, so
-            that whoever reads on from the last index always gets further.
+        :param count_max: maximum number of decisions to return.
+        :param value_bytes_max: maximum total size of the values; the first decision is always
+            returned, so that paging makes progress.
         """
         low = bisect_left(self._history, from_index, lo=self._start, key=attrgetter('index'))
         chosen: list[Decision] = []
@@ -105,8 +105,8 @@ class Ledger:
         """
         Apply one command that was not applied before.
 
-        :returns: the decision that it made, or where it made none the one in force (status REFUSED
-            and the reason; revision 0 where the subject has none); and whether it made one.
+        :returns: the new decision, or else the current one with status REFUSED and a reason
+            (revision 0 if there is none); and whether a decision was made.
         """
         current = self._by_subject.get(command.subject)
         revision = 0 if current is None else current.revision
@@ -142,7 +142,7 @@ class Ledger:
         return decision, True
 
     def refused(self, command: Command, reason: str) -> Decision:
-        """Return the answer to a command that is not done: what is in force, and the reason."""
+        """Return the response to a refused command: the current decision and the reason."""
         current = self._by_subject.get(command.subject)
         return Decision(
             subject=command.subject,
@@ -174,7 +174,7 @@ class Ledger:
     # -- images -----------------------------------------------------------------------------------
 
     def image(self) -> LedgerImage:
-        """Return the whole ledger."""
+        """Return an image of the ledger."""
         older = [d for d in self._by_subject.values() if d.index < self.history_from]
         older.sort(key=attrgetter('index'))
         history = itertools.islice(self._history, self._start, None)
@@ -187,10 +187,10 @@ class Ledger:
     @classmethod
     def restored(cls, image: LedgerImage, index: int) -> Ledger:
         """
-        Return the ledger of an image.
+        Restore a ledger from an image.
 
-        :param index: log index at which it was taken.
-        :raises ImageError: where the image contradicts itself.
+        :param index: log index at which the image was taken.
+        :raises ImageError: the image is inconsistent.
         """
         self = cls()
         self.history_from = image.history_from
@@ -212,12 +212,12 @@ class Ledger:
 
 
 def decision_bytes(decision: Decision) -> int:
-    """Return what a decision counts for where memory is bounded."""
+    """Return the size that a decision counts against memory limits."""
     return DECISION_OVERHEAD_BYTES + len(decision.value) + 8 * len(decision.voters)
 
 
 def decision_row(decision: Decision) -> DecisionRow:
-    """Return a decision as it stands in images."""
+    """Convert a decision to an image row."""
     return (
         decision.subject,
         decision.revision,
@@ -236,9 +236,9 @@ def decision_row(decision: Decision) -> DecisionRow:
 
 def decision_of_row(row: DecisionRow) -> Decision:
     """
-    Return the decision of a row.
+    Convert an image row to a decision.
 
-    :raises ImageError: where its status is none.
+    :raises ImageError: the status is invalid.
     """
     subject, revision, choice, value, confidence, status = row[:6]
     index, term, proposer, voters, latency_s, reason = row[6:]

@@ -1,30 +1,30 @@
-"""When the evidence about a subject is enough to decide."""
+"""Policies that define when a subject has enough evidence for a decision."""
 
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Gossip, Level
 from swarm_consensus.protocols.values import value
 
-# Subjects whose policy is remembered: more than are open at a time.
+# Size of the policy cache; larger than the number of concurrently open subjects.
 FOUND_MAX = 2048
-# Most that evidence takes in a batch beside its numbers (names have 256 characters at most), and
-# each of these.
+# Maximum size of evidence in a batch excluding its numbers (names have at most 256 characters), and
+# the size of each number.
 EVIDENCE_BYTES = 2_200
 NUMBER_BYTES = 9
 
 
 def labels_max(frame_bytes_max: int) -> int:
-    """Return on how many labels evidence fits into a frame."""
+    """Return the maximum number of labels whose evidence fits in a frame."""
     return (frame_bytes_max - EVIDENCE_BYTES) // NUMBER_BYTES
 
 
 def quorum_of(rule: str, robots: int) -> int:
     """
-    Return how many robots must have spoken.
+    Return how many robots must contribute.
 
-    :param rule: 'majority', 'all', or a positive whole number.
+    :param rule: 'majority', 'all' or a positive integer.
     :param robots: size of the swarm.
-    :raises ValueError: not such a rule, or more robots than the swarm has.
+    :raises ValueError: the rule is invalid or exceeds the swarm size.
     """
     if rule == 'majority':
         return robots // 2 + 1
@@ -44,25 +44,25 @@ def quorum_of(rule: str, robots: int) -> int:
 @value
 class Policy:
     """
-    The policy of a subject and of every instance below it ('sign' also serves 'sign/7').
+    Policy of a subject and its instances ('sign' also applies to 'sign/7').
 
-    :param labels: possible answers in order; empty where the subject is decided by proposals only.
+    :param labels: possible answers, in order; empty if only proposals decide the subject.
     :param labels_hash: hash of `labels`; evidence with another hash is refused.
-    :param quorum: how many robots must have spoken.
+    :param quorum: number of robots that must contribute.
     :param confidence: probability the winner must have after fusion, 0..1.
-    :param settle_ns: once there is quorum, wait this long for robots alive that have not spoken.
-    :param deadline_ns: from the first evidence; then `decide_at_deadline` says what happens.
-    :param decide_at_deadline: with quorum of evidence, take the best label though it is below
-        `confidence`; otherwise the answer is UNDECIDED.
-    :param revise: a decided subject is decided again when new evidence favours another label. An
-        answer of LOW_CONFIDENCE gives way to evidence that meets the policy in any case.
-    :param evidence_age_max_ns: older evidence does not count; 0: no limit.
-    :param half_life_ns: age at which evidence counts half; 0: it does not fade.
+    :param settle_ns: time to wait after quorum for live robots that have not contributed.
+    :param deadline_ns: time from the first evidence until `decide_at_deadline` applies.
+    :param decide_at_deadline: given a quorum, choose the best label even if it is below
+        `confidence`; otherwise the result is UNDECIDED.
+    :param revise: decide again when new evidence favours another label. Evidence that meets the
+        policy always replaces a LOW_CONFIDENCE result.
+    :param evidence_age_max_ns: maximum age of evidence; 0 means no limit.
+    :param half_life_ns: age at which the weight of evidence is halved; 0 disables decay.
     :param gossip: how evidence spreads.
-    :param liars: with robust gossip, how many robots may lie.
-    :param fusion: name of the rule (rule_names.py); at the level AGREED also of an entry point.
-    :param support: at the level AGREED, how many robots must stand behind what is proposed; 0: one
-        more than may lie, or one where none does.
+    :param liars: number of lying robots that robust gossip tolerates.
+    :param fusion: name of the rule (rule_names.py) or, at level AGREED, of an entry point.
+    :param support: number of robots that must support a proposal at level AGREED; 0 means one more
+        than the number of tolerated liars.
     """
 
     name: str
@@ -84,11 +84,11 @@ class Policy:
 
 
 class Policies:
-    """Policies by subject; 'sign/object_17' is served by the policy of 'sign'."""
+    """Policies by subject; 'sign/object_17' uses the policy of 'sign'."""
 
     def __init__(self, policies: tuple[Policy, ...]) -> None:
         self._by_name = {policy.name: policy for policy in policies}
-        # Each piece of evidence asks several times for the policy of its subject.
+        # Cached because the policy is looked up several times per piece of evidence.
         self._found: dict[str, Policy | None] = {}
 
     def find(self, subject: str) -> Policy | None:

@@ -1,11 +1,11 @@
 """
-From the votes of robots over the same labels to one distribution, with equal bits on every robot.
+Pooling of the robots' votes into one distribution, bit-identical on every robot.
 
-The log-linear and the linear pool are those of fusion.py. Plurality: the share of robots, or of
-their weights, whose best label it is. Median and trimmed mean go through the robots' distributions
-label by label and scale what comes out to sum 1; while more than half of the robots, or all but
-`trim` on each side, are honest, no other can move a label out of the range of the honest ones
-before that (the coordinate-wise rules of Yin et al., 2018).
+The log-linear and linear pools match fusion.py. Plurality is the share of robots, or of their
+weights, that rank a label best. Median and trimmed mean are computed per label and normalized to
+sum to 1. If more than half of the robots (or all but `trim` on each side) are honest, the others
+cannot move a label outside the honest range before normalization (the coordinate-wise rules of Yin
+et al., 2018).
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ import math
 from swarm_consensus.decision.arithmetic import median, normalise, scaled, trimmed_mean
 from swarm_consensus.decision.fusion import LOG_RATIO_MIN
 
-# One a robot: the log-likelihood of each label, 0 for the best and LOG_RATIO_MIN at least.
+# One robot's log-likelihood per label: 0 for the best, never below LOG_RATIO_MIN.
 Row = tuple[float, ...]
 Rows = Sequence[Row]
 Weights = Sequence[float]
 
 
 def bounded(log_likelihood: Sequence[float]) -> Row:
-    """Return evidence as a row; finite numbers, one at least."""
+    """Convert evidence, which must be finite and non-empty, to a row."""
     highest = max(log_likelihood)
-    # The distance of two very large numbers may be infinite, and is bounded as well.
+    # The difference of two very large numbers may be infinite; it is clamped too.
     return tuple([max(value - highest, LOG_RATIO_MIN) for value in log_likelihood])
 
 
@@ -35,7 +35,7 @@ def one_hot(index: int, labels: int) -> Row:
 
 
 def first_best(values: Sequence[float]) -> int:
-    """Return the index of the largest; of equal ones the lowest."""
+    """Return the index of the largest value; the lowest index wins ties."""
     return values.index(max(values))
 
 
@@ -43,9 +43,9 @@ def middle(columns: Sequence[Sequence[float]], rule: str, trim: int) -> list[flo
     """
     Return the median or the trimmed mean, coordinate by coordinate.
 
-    :param columns: one a coordinate: what each robot has there, finite.
+    :param columns: for each coordinate, the finite value of each robot.
     :param rule: 'median' or 'trimmed_mean'.
-    :param trim: how many are left out on each side by the trimmed mean.
+    :param trim: number of values that the trimmed mean drops on each side.
     """
     if rule == 'median':
         return [median(sorted(column)) for column in columns]
@@ -53,7 +53,7 @@ def middle(columns: Sequence[Sequence[float]], rule: str, trim: int) -> list[flo
 
 
 def _log_linear(rows: Rows, weights: Weights, trim: int) -> list[float]:
-    # Weight times evidence, summed without rounding: in any order the same.
+    # The weighted evidence is summed exactly, so the order does not matter.
     return normalise(
         [
             math.fsum([weight * row[label] for row, weight in zip(rows, weights, strict=True)])
@@ -106,9 +106,9 @@ def pool(rule: str, rows: Rows, weights: Weights, trim: int) -> list[float]:
     Pool the votes of robots.
 
     :param rule: a key of POOLING.
-    :param rows: one a robot, one at least.
-    :param weights: one a robot, > 0.
-    :param trim: robots left out on each side by the trimmed mean; less than half of them.
+    :param rows: one row per robot, at least one.
+    :param weights: one weight per robot, > 0.
+    :param trim: number of robots that the trimmed mean drops on each side; less than half.
     :returns: a probability for each label.
     """
     return POOLING[rule](rows, weights, trim)

@@ -1,15 +1,15 @@
 """
 The replicated state, driven by the log: decisions, the key-value store, missions, tasks, sessions.
 
-Deterministic by construction: `apply` uses nothing but the entries themselves. The digest is a
-hash chain over them, so that two robots can compare their whole history in 32 bytes. Equal logs
-give equal states, and equal states equal images.
+The state is deterministic because `apply` depends only on the entries. The digest is a hash chain
+over them, so two robots can compare their entire history in 32 bytes. Equal logs give equal states,
+and equal states give equal images.
 
-What exactly-once covers: a command that reaches the log any number of times, by retries of the
-log or of a client that keeps its request id, is done at most once, and is answered with its first
-outcome as long as that is remembered (protocols/sessions.py has the bounds). Afterwards it is
-refused as expired. Only a client that asks anew, with an id of which nothing is remembered any
-more and the sequence number 1 (or none), cannot be told from a new one.
+Exactly-once semantics: a command may reach the log several times, through retries by the log or by
+a client that reuses its request ID. It is applied at most once, and duplicates get the first
+outcome while it is retained (see protocols/sessions.py for limits). After that, they are refused as
+expired. The exception is a retry with a fully forgotten ID and sequence number 1 (or none), which
+looks like a new request.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ EXPIRED = (
     'applied before is not known; now it was not'
 )
 
-# Where the format in force stands in the key-value store; without it, it is 1.
+# Key that stores the active format; the format is 1 if the key is missing.
 FORMAT_KEY = 'swarm_consensus/format'
 DIGITS_MAX = 9
 
@@ -72,14 +72,14 @@ DIGITS_MAX = 9
 _PLACE = struct.Struct('>QQ')
 _NO_DATA = hashlib.blake2b(digest_size=DIGEST_BYTES)
 _RESULT_BYTES = 100
-# To look a member up in its Enum takes as long as the rest of the line, and here each entry passes.
+# Enum member lookups are slow, and these are used for every entry.
 _NEW = Admission.NEW
 _DONE = ResultStatus.DONE
-# From this one on `schedule_to_start` holds for every attempt of an activity.
+# First format in which `schedule_to_start` applies to every attempt of an activity.
 BOUNDED_STARTS_FORMAT = 3
 
 Outcome = Decision | Result | MissionResult | TaskResult | OperationOutcome
-# What somebody asks for once, and is answered.
+# Commands that a client requests once and that get a response.
 _Asking = (
     Command
     | KeyValueCommand
@@ -96,15 +96,15 @@ TypeT = TypeVar('TypeT', bound=ReplicatedType)
 @value
 class Applied:
     """
-    What one command did.
+    Result of applying one command.
 
-    :param outcome: of the first entry with this request id; a Decision for a Command, a Result
-        for a KeyValueCommand or a TransactionCommand, a MissionResult for a MissionCommand, a
-        TaskResult for one on tasks, that of its type for an OperationCommand, None for a
+    :param outcome: outcome of the first entry with this request ID: a Decision for a Command, a
+        Result for a KeyValueCommand or TransactionCommand, a MissionResult for a MissionCommand, a
+        TaskResult for a task command, a type-specific outcome for an OperationCommand, None for a
         TimeCommand.
-    :param fresh: this entry did it; False where it was refused or repeated another.
-    :param events: changes of keys, in order.
-    :param tasks: those that were changed, as they stand then, in order.
+    :param fresh: whether this entry took effect; False if it was refused or a duplicate.
+    :param events: key changes, in order.
+    :param tasks: changed tasks in their new state, in order.
     """
 
     request_id: str
@@ -116,16 +116,16 @@ class Applied:
 
 class ReplicatedState:
     """
-    Everything that the log determines.
+    All state that is derived from the log.
 
-    :param types: those that came after the first release.
+    :param types: replicated types added after the first release.
     :ivar ledger: the decisions.
     :ivar keyvalue: the key-value store.
-    :ivar missions: the missions, whose workers hold leases of that store and live by its time.
-    :ivar tasks: the tasks, and which robots have them.
-    :ivar index: last entry applied.
-    :ivar term: its term.
-    :ivar format: newest format that all members know (docs/wire.md).
+    :ivar missions: the missions; their workers use the store's leases and time.
+    :ivar tasks: the tasks and their assigned robots.
+    :ivar index: index of the last applied entry.
+    :ivar term: term of the last applied entry.
+    :ivar format: newest format that all members support (docs/wire.md).
     """
 
     def __init__(self, types: Sequence[type[ReplicatedType]] = ()) -> None:
@@ -145,7 +145,7 @@ class ReplicatedState:
         self._digest = bytes(DIGEST_BYTES)
 
     def of(self, kind: type[TypeT]) -> TypeT:
-        """Return the state of a further type, as it stands now."""
+        """Return the current state of an additional replicated type."""
         state = self._further[kind]
         assert isinstance(state, kind)
         return state
@@ -156,7 +156,7 @@ class ReplicatedState:
         return self._digest.hex()
 
     def outcome(self, request_id: str) -> Outcome | None:
-        """Return what a request did when it was applied; None: it was not, or is forgotten."""
+        """Return the outcome of a request, or None if it was not applied or has expired."""
         return self._sessions.outcome(request_id)
 
     # -- the log ----------------------------------------------------------------------------------
@@ -167,10 +167,10 @@ class ReplicatedState:
         """
         Apply the next log entry.
 
-        :param data: its data, which goes into the digest.
-        :param command: what the data means; None: nothing.
-        :returns: what the command did; None where there is none.
-        :raises ValueError: entries out of order, which would be a broken invariant of the log.
+        :param data: entry data, which is added to the digest.
+        :param command: decoded command, or None if the entry has none.
+        :returns: the result of the command, or None if there is no command.
+        :raises ValueError: the entry is out of order, which violates a log invariant.
         """
         if index != self.index + 1:
             raise ValueError(f'entry {index} applied after entry {self.index}')
@@ -200,7 +200,7 @@ class ReplicatedState:
         return applied
 
     def _take_format(self) -> None:
-        """Take over the format in force from its key."""
+        """Read the active format from its key."""
         self.format = _format_of(self.keyvalue)
         self.missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
 
@@ -222,7 +222,7 @@ class ReplicatedState:
         return Applied(command.request_id, None, counted, events, tasks)
 
     def _do(self, command: _Asking) -> Applied:
-        # By far the most.
+        # By far the most common case.
         if isinstance(command, KeyValueCommand):
             result, events = self.keyvalue.apply(self.index, command.put or command.operation)
             if command.revoke is not None:
@@ -272,7 +272,7 @@ class ReplicatedState:
     # -- images -----------------------------------------------------------------------------------
 
     def image(self) -> AnyImage:
-        """Return the whole state."""
+        """Return an image of the entire state."""
         decided, results, task_results, mission_results = [], [], [], []
         others: dict[type, list[tuple[int, int, OperationOutcome]]] = {
             kind.outcome: [] for kind in self.types
@@ -313,9 +313,9 @@ class ReplicatedState:
 
     def restore(self, image: AnyImage) -> None:
         """
-        Become the state of an image; where that fails, nothing has changed.
+        Restore the state from an image; on failure, the state is unchanged.
 
-        :raises ImageError: where the image contradicts itself.
+        :raises ImageError: the image is inconsistent.
         """
         further = {kind: kind() for kind in self.types}
         outcomes: list[tuple[int, int, Outcome]] = []
@@ -355,7 +355,7 @@ class ReplicatedState:
 
 def _format_of(keyvalue: KeyValueStore) -> int:
     item = keyvalue.get(FORMAT_KEY)
-    # A robot of the first release lets its users write this key, too.
+    # The value may be invalid: the first release lets users write this key.
     if item is None or not item.value.isdigit() or len(item.value) > DIGITS_MAX:
         return 1
     return int(item.value)

@@ -1,9 +1,9 @@
 """
-What a type of replicated state is that came after the first release.
+Base classes for replicated types added after the first release.
 
-Decisions, the key-value store, missions and tasks have their place in every image of the state. A
-further type is named by its feature in the runtime (`Feature.replicated`). It is in an image from
-its first command on, so until then robots of earlier releases can take part.
+Every state image contains decisions, the key-value store, missions and tasks. An additional type is
+registered by its runtime feature (`Feature.replicated`). It appears in images only after its first
+command, so older releases can participate until then.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from swarm_consensus.protocols.values import value
 @value
 class OperationCommand:
     """
-    What stands in a COMMAND entry of the log for a further type, which adds its operation.
+    Base payload of a COMMAND log entry; each additional type adds its operation.
 
-    :cvar format: the format that brought it; until that is in force, none is in the log.
+    :cvar format: format that introduced the command; it is not logged until that format is active.
     :param request_id: as in decision.types.Command.
     """
 
@@ -30,19 +30,19 @@ class OperationCommand:
 
 
 class OperationOutcome:
-    """What came of an OperationCommand: a value, which is remembered for whoever asks again."""
+    """Result of an OperationCommand, cached to answer retries."""
 
     __slots__ = ()
 
 
 class ReplicatedType:
     """
-    The state of one type; equal logs give equal states, and equal states equal images.
+    State of one type. Equal logs give equal states, which give equal images.
 
-    :cvar number: of its commands and images, from 16 on; it never changes (docs/wire.md).
-    :cvar command: a value derived from OperationCommand.
-    :cvar outcome: a value derived from OperationOutcome.
-    :cvar image: a value that holds the whole state.
+    :cvar number: permanent type ID in commands and images, 16 or higher (docs/wire.md).
+    :cvar command: value class derived from OperationCommand.
+    :cvar outcome: value class derived from OperationOutcome.
+    :cvar image: value class that holds the entire state.
     """
 
     number: ClassVar[int]
@@ -52,30 +52,30 @@ class ReplicatedType:
 
     def apply(self, index: int, time_ms: int, command: Any) -> tuple[OperationOutcome, bool]:
         """
-        Do what a command says.
+        Apply a command.
 
-        :param index: of its entry in the log.
+        :param index: log index of the command.
         :param time_ms: committed time.
-        :returns: what came of it, and whether it has changed anything.
+        :returns: the outcome, and whether the state changed.
         """
         raise NotImplementedError
 
     def expired(self, index: int) -> OperationOutcome:
-        """Return the outcome of a command that may have been done before, which is forgotten."""
+        """Return the outcome for a command whose earlier result, if any, has expired."""
         raise NotImplementedError
 
     def elapse(self, index: int, time_ms: int) -> None:
-        """Let committed time pass."""
+        """Advance committed time."""
 
     def to_image(self) -> Any:
-        """Return the whole state; None: no command has ever changed it."""
+        """Return the state image, or None if no command has changed the state."""
         raise NotImplementedError
 
     @classmethod
     def restored(cls, image: Any, index: int) -> Self:
         """
-        Return the state of an image that was made after the entry `index`.
+        Restore the state from an image taken after entry `index`.
 
-        :raises ImageError: where the image contradicts itself.
+        :raises ImageError: the image is inconsistent.
         """
         raise NotImplementedError

@@ -1,4 +1,4 @@
-"""How the rules are called by which robots decide, and which level has which."""
+"""Names of the decision rules and the levels that support them."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import re
 
 from swarm_consensus.decision.types import Level
 
-# Pools of evidence over labels; every level has them (fusion.py, pooling.py).
+# Evidence pools, supported at every level (fusion.py, pooling.py).
 POOLS = ('log_linear', 'linear')
-# What robots that fuse evidence as it comes have, at the levels fused and committed (fusion.py).
+# Rules for incremental fusion, at the fused and committed levels (fusion.py).
 FUSION_RULES = (*POOLS, 'median')
-# What only robots that all judge the same ballots can do.
+# Rules that require all robots to evaluate the same ballots.
 COUNTS = ('plurality', 'weighted_plurality')
 MIDDLES = ('median', 'trimmed_mean')
 AGREED_RULES = (*POOLS, *COUNTS, *MIDDLES)
@@ -21,16 +21,16 @@ ENTRY_POINT_LENGTH_MAX = 256
 
 
 def is_entry_point(rule: str) -> bool:
-    """Return whether a rule is a user's own, `package.module:function`."""
+    """Return whether a rule is user-defined (`package.module:function`)."""
     return ':' in rule
 
 
 def rule_problem(rule: str, level: Level) -> str:
     """
-    Return why a level cannot have a rule and what to write instead; '' where it can.
+    Return why a rule is invalid at a level and how to fix it, or '' if it is valid.
 
-    The text goes on from the place of the setting: `subject.sign.fusion is 'x', ...`. Whether an
-    entry point is there is seen when it is loaded (entry_point.py).
+    The message follows the setting's name: `subject.sign.fusion is 'x', ...`. An entry point's
+    existence is checked when it is loaded (entry_point.py).
     """
     if level is not Level.AGREED:
         if rule in FUSION_RULES:

@@ -1,15 +1,16 @@
 """
-From the ballots of one epoch to its outcome: pure, and with equal bits on every robot.
+Pure, bit-reproducible evaluation of an epoch's ballots.
 
-Two ways lead to a decision. Votes are pooled: over labels (evidence, or the proposal of a label),
-by the middle of proposed numbers, or by a user's own rule; then `quorum` says how many robots must
-have spoken, and `confidence` how sure they must be together. Or, where a subject has no labels,
-proposals are counted; then `support` says how many robots must stand behind the same one.
+There are two ways to reach a decision. Votes can be pooled: over labels (evidence or proposed
+labels), by the median or trimmed mean of proposed numbers, or by a user-defined rule. Then `quorum`
+is the number of robots that must vote and `confidence` is the required combined confidence.
+Alternatively, for a subject without labels, proposals are counted, and `support` robots must back
+the same one.
 
-Ballots come from robots of which up to `faults` may lie. What is wrong with one (evidence over
-other labels, numbers that are none, a value of odd length) makes it an abstention and no more. The
-order of the mapping never matters: robots go by name, sums are exactly rounded (arithmetic.py),
-and ties go to the first label, or to the smaller proposal.
+Up to `faults` robots may lie. An invalid ballot (wrong labels, non-finite numbers, a value of the
+wrong length) counts as an abstention. The order of the mapping never matters: robots are sorted by
+name, sums are exactly rounded (arithmetic.py), and ties go to the first label or the smaller
+proposal.
 """
 
 from __future__ import annotations
@@ -37,11 +38,11 @@ _DOUBLE_BYTES = 8
 @value
 class Court:
     """
-    Who judges, and under which assumption; equal on every robot.
+    The voting robots and the fault model; identical on every robot.
 
-    :param weights: of each robot, by swarm.yaml, whatever its ballot may say.
-    :param faults: robots that may fail.
-    :param lies: whether these may lie; otherwise they stop.
+    :param weights: weight of each robot, taken from swarm.yaml and never from its ballot.
+    :param faults: number of robots that may fail.
+    :param lies: whether faulty robots may lie; otherwise they only crash.
     """
 
     weights: Mapping[str, float]
@@ -50,17 +51,17 @@ class Court:
 
     @property
     def honest(self) -> int:
-        """Return how many robots must say something, so that one of them does not lie."""
+        """Return the number of robots needed to include at least one honest robot."""
         return self.faults + 1 if self.lies else 1
 
     def support(self, policy: Policy) -> int:
-        """Return how many robots must stand behind what is proposed."""
+        """Return how many robots must support a proposal."""
         return policy.support or self.honest
 
     def quorum(self, policy: Policy) -> int:
-        """Return how many robots must have spoken where votes are pooled."""
+        """Return how many robots must vote when votes are pooled."""
         if self.lies and policy.fusion in MIDDLES:
-            # Among fewer the middle could be a liar's.
+            # With fewer votes, the median could come from a liar.
             return max(policy.quorum, 2 * self.faults + 1)
         return max(policy.quorum, self.honest)
 
@@ -71,7 +72,7 @@ class Court:
 
 @value
 class _Vote:
-    """What counts of one robot's ballot: evidence as a row, or a proposal, or both."""
+    """The valid part of a ballot: an evidence row, a proposal or both."""
 
     robot: str
     weight: float
@@ -86,7 +87,7 @@ class _Vote:
 
 @value
 class _Finding:
-    """What the votes say; without voters it is only the reason why they say nothing."""
+    """Result of evaluating the votes; without voters, it only explains the failure."""
 
     reason: str = ''
     status: Status = Status.UNDECIDED
@@ -108,17 +109,17 @@ def judge(
     epoch: int,
 ) -> Outcome:
     """
-    Return the outcome of an epoch; equal arguments give equal bits on every robot.
+    Return the outcome of an epoch, bit-identical on every robot for equal arguments.
 
     :param robots: all robots of the swarm.
-    :param weights: of their evidence, one each; (): all 1.
-    :param faults: how many of them may fail.
-    :param lies: whether these may lie.
-    :param ballots: by robot; None or missing: not among the inputs, or not to be decoded. Ballots
-        of strangers are passed over.
-    :param before: the last outcome of the subject; None: this is its first epoch.
-    :param epoch: from 1, the one after `before`.
-    :raises ValueError: weights that are not one a robot.
+    :param weights: evidence weight of each robot; () means all are 1.
+    :param faults: number of robots that may fail.
+    :param lies: whether faulty robots may lie.
+    :param ballots: ballots by robot; None or missing if absent or undecodable. Ballots of unknown
+        robots are ignored.
+    :param before: previous outcome of the subject, or None in its first epoch.
+    :param epoch: the epoch after `before`, starting at 1.
+    :raises ValueError: the number of weights differs from the number of robots.
     """
     if len(weights) not in (0, len(robots)):
         raise ValueError(f'{len(weights)} weights for {len(robots)} robots; give one each, or none')
@@ -155,7 +156,7 @@ def judge(
 
 
 def _objection(policy: Policy, ballot: Ballot, before: Outcome) -> str:
-    """Return why a proposal does not count; '' where it does, or where there is none."""
+    """Return why a proposal does not count, or '' if it is valid or absent."""
     if not ballot.proposes:
         return 'the proposal is empty' if ballot.request_id else ''
     if ballot.expected_revision not in (ANY_REVISION, before.revision):
@@ -173,7 +174,7 @@ def _objection(policy: Policy, ballot: Ballot, before: Outcome) -> str:
 def _vote(
     policy: Policy, court: Court, robot: str, ballot: Ballot, proposed: bool, before: Outcome
 ) -> _Vote | None:
-    """Return what counts of a ballot; None: it is an abstention."""
+    """Return the valid part of a ballot, or None for an abstention."""
     proposed = proposed and ballot.proposes
     choice, value = (ballot.choice, ballot.value) if proposed else ('', b'')
     row: Row = ()
@@ -201,7 +202,7 @@ def has_evidence(policy: Policy, ballot: Ballot) -> bool:
 
 
 def _numbers(value: bytes) -> tuple[float, ...]:
-    """Return the numbers in a value; () where there is none, or anything but finite ones."""
+    """Decode the numbers in a value; return () if it is empty, malformed or not finite."""
     count, rest = divmod(len(value), _DOUBLE_BYTES)
     if rest or not count:
         return ()
@@ -231,7 +232,7 @@ def _find(
 
 def _too_few(policy: Policy, before: Outcome, count: int, need: int) -> str:
     if policy.labels and before.revision and not policy.revise:
-        # Evidence was not counted; without this people would look for it on the radio.
+        # Explain that evidence was ignored, or users would suspect the network.
         return (
             f'it is decided and `revise: never`: only proposals count, '
             f'{_robots(count, "has", "have")} proposed and {need} must'
@@ -240,7 +241,7 @@ def _too_few(policy: Policy, before: Outcome, count: int, need: int) -> str:
 
 
 def _robots(count: int, one: str, many: str) -> str:
-    """Return how many robots, with the verb for one and for many."""
+    """Format a robot count with the matching singular or plural verb."""
     return f'1 robot {one}' if count == 1 else f'{count} robots {many}'
 
 
@@ -286,7 +287,7 @@ def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Fi
 def _by_user(
     policy: Policy, court: Court, votes: list[_Vote], late: bool, before: Outcome, epoch: int
 ) -> _Finding:
-    """Have a user's rule judge."""
+    """Evaluate the votes with a user-defined rule."""
     told = [
         {
             'robot': vote.robot,
@@ -321,7 +322,7 @@ def _by_user(
 def _sure_enough(
     policy: Policy, court: Court, votes: list[_Vote], late: bool, choice: str, confidence: float
 ) -> _Finding:
-    """Hold a choice against the confidence that is asked."""
+    """Check a choice against the required confidence."""
     status = Status.DECIDED
     if confidence < policy.confidence:
         text = f"'{choice}' is in front with {confidence:.2f}, {policy.confidence:g} is asked"
@@ -342,7 +343,7 @@ def _sure_enough(
 
 
 def _alike(votes: list[_Vote]) -> list[_Vote]:
-    """Return the votes whose values have the length that most have; of equally many the smaller."""
+    """Return the votes with the most common value length; ties go to the shorter."""
     lengths = Counter(len(vote.value) for vote in votes)
     if not lengths:
         return []
@@ -351,12 +352,12 @@ def _alike(votes: list[_Vote]) -> list[_Vote]:
 
 
 def _between(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
-    """Take the middle of proposed numbers, coordinate by coordinate."""
+    """Compute the per-coordinate median or trimmed mean of the proposed numbers."""
     if len(votes) < (need := court.support(policy)):
         return _Finding(f'{_robots(len(votes), "has", "have")} given numbers, {need} must')
     columns = list(zip(*[_numbers(vote.value) for vote in votes], strict=True))
     numbers = middle(columns, policy.fusion, court.trim(len(votes)))
-    # Zeros without their sign, which sums of zeros get differently in versions of Python.
+    # Normalize -0.0: the sign of a sum of zeros differs between Python versions.
     value = struct.pack(f'<{len(numbers)}d', *[number + 0.0 for number in numbers])
     return _Finding(
         status=Status.DECIDED,
@@ -369,7 +370,7 @@ def _between(policy: Policy, court: Court, votes: list[_Vote]) -> _Finding:
 
 
 def _backed(items: Iterable[ItemT], need: int, none: ItemT) -> ItemT:
-    """Return what most have, with `need` of them at least; of equally many the smaller."""
+    """Return the most common item with at least `need` votes; ties go to the smaller."""
     counts = Counter(item for item in items if item)
     backed = [item for item, count in counts.items() if count >= need]
     return min(backed, key=lambda item: (-counts[item], item), default=none)
@@ -383,13 +384,13 @@ def _names(votes: Iterable[_Vote]) -> tuple[str, ...]:
 
 
 def _after(before: Outcome, epoch: int, finding: _Finding) -> Outcome:
-    """Return the outcome of an epoch, its requests apart."""
+    """Return the outcome of an epoch, without its requests."""
     unchanged = replace(
         before, epoch=epoch, status=finding.status, reason=finding.reason, requests=()
     )
     if not finding.voters:
         return unchanged
-    # Evidence has no value of its own, and so does not take away the one that was proposed.
+    # Evidence carries no value, so it does not clear a previously proposed value.
     confirms = (
         before.revision
         and finding.choice == before.choice
@@ -414,13 +415,13 @@ def _after(before: Outcome, epoch: int, finding: _Finding) -> Outcome:
 def _end(
     policy: Policy, robot: str, ballot: Ballot, objection: str, finding: _Finding, after: Outcome
 ) -> tuple[Status, str]:
-    """Return what became of a ballot's proposal, and where it was refused why."""
+    """Return the status of a ballot's proposal and the reason for any refusal."""
     if objection:
         return Status.REFUSED, objection
     if not finding.voters:
         return Status.UNDECIDED, ''
     if not policy.labels and policy.fusion in MIDDLES:
-        # What was proposed went into the numbers that are in force.
+        # A proposal is accepted if it contributed to the decided numbers.
         taken = robot in finding.voters
     elif policy.labels:
         taken = ballot.choice == after.choice and ballot.value in (b'', after.value)

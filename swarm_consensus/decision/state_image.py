@@ -1,4 +1,4 @@
-"""The replicated state as a value: what a snapshot holds, and the outcomes of requests in it."""
+"""The state image stored in a snapshot, including the outcomes of requests."""
 
 from __future__ import annotations
 
@@ -19,24 +19,24 @@ from swarm_consensus.protocols.values import value
 DIGEST_BYTES = 16
 _OUTCOMES = Bounds(length_max=OUTCOMES_MAX)
 
-# place of the session, sequence number, status, index, version, modified index, lease, ttl in ms
+# session position, sequence number, status, index, version, modified index, lease, TTL in ms
 ResultRow = tuple[int, int, int, int, int, int, int, int]
-# place of the session, sequence number, status, index, epoch, length of the history
+# session position, sequence number, status, index, epoch, history length
 MissionResultRow = tuple[int, int, int, int, int, int]
-# place of the session, sequence number, status, index, revision
+# session position, sequence number, status, index, revision
 TaskResultRow = tuple[int, int, int, int, int]
 
 
 @value
 class StateImage:
     """
-    The whole replicated state after an entry; equal states have equal images.
+    The entire replicated state after an entry; equal states have equal images.
 
-    :param given_up_index: last use of the newest session that was given up.
-    :param sessions: (id, floor, base index, index of the last use), longest ago first.
-    :param decided: (place of the session, sequence number, decision): its outcomes.
-    :param results: (place of the session, sequence number, result ...): its outcomes.
-    :param task_results: likewise, of operations on tasks.
+    :param given_up_index: index of the last use of the most recently evicted session.
+    :param sessions: (id, floor, base index, index of last use), least recently used first.
+    :param decided: decision outcomes, as (session position, sequence number, decision).
+    :param results: key-value outcomes, as (session position, sequence number, result ...).
+    :param task_results: task outcomes, in the same form.
     """
 
     index: int
@@ -55,9 +55,9 @@ class StateImage:
 @value
 class StateImageWithMissions:
     """
-    The whole replicated state once there ever was a mission; before, a StateImage says it all.
+    State image used instead of StateImage once any mission has existed.
 
-    :param mission_results: (place of the session, sequence number, result ...): its outcomes.
+    :param mission_results: mission outcomes, as (session position, sequence number, result ...).
     """
 
     state: StateImage
@@ -68,11 +68,11 @@ class StateImageWithMissions:
 @value
 class TypeImage:
     """
-    The state of a further type.
+    State image of an additional replicated type.
 
-    :param number: of the type.
-    :param image: its state; None: only outcomes are left.
-    :param outcomes: (place of the session, sequence number, outcome).
+    :param number: type ID.
+    :param image: state of the type, or None if only outcomes remain.
+    :param outcomes: (session position, sequence number, outcome).
     """
 
     number: int
@@ -82,7 +82,7 @@ class TypeImage:
 
 @value
 class StateImageWithTypes:
-    """The whole replicated state once a further type was used."""
+    """State image used once an additional replicated type has been used."""
 
     state: StateImage | StateImageWithMissions
     types: tuple[TypeImage, ...]
@@ -92,7 +92,7 @@ AnyImage = StateImage | StateImageWithMissions | StateImageWithTypes
 
 
 def result_row(place: int, sequence: int, result: Result) -> ResultRow:
-    """Return the outcome of a change of the key-value store, as an image has it."""
+    """Convert the outcome of a key-value operation to an image row."""
     return (
         place,
         sequence,
@@ -106,12 +106,12 @@ def result_row(place: int, sequence: int, result: Result) -> ResultRow:
 
 
 def mission_row(place: int, sequence: int, result: MissionResult) -> MissionResultRow:
-    """Return the outcome of an operation on missions, as an image has it."""
+    """Convert the outcome of a mission operation to an image row."""
     return (place, sequence, int(result.status), result.index, result.epoch, result.length)
 
 
 def task_row(place: int, sequence: int, result: TaskResult) -> TaskResultRow:
-    """Return the outcome of an operation on tasks, as an image has it."""
+    """Convert the outcome of a task operation to an image row."""
     return (place, sequence, int(result.status), result.index, result.revision)
 
 
@@ -119,9 +119,9 @@ def outcomes_in(
     state: StateImage, mission_results: Sequence[MissionResultRow]
 ) -> Iterator[tuple[int, int, Decision | Result | MissionResult | TaskResult]]:
     """
-    Yield (place of the session, sequence number, outcome).
+    Yield (session position, sequence number, outcome).
 
-    :raises ImageError: a status that there is not.
+    :raises ImageError: a status is invalid.
     """
     for place, sequence, row in state.decided:
         yield place, sequence, decision_of_row(row)

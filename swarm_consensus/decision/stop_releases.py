@@ -1,4 +1,4 @@
-"""Which stops have been released: what the log says of them, and the only thing that ends one."""
+"""Replicated record of released stops. Only a release in the log ends a stop."""
 
 from __future__ import annotations
 
@@ -15,12 +15,13 @@ from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.stop.messages import STOPS_MAX, Order, Stop
 from swarm_consensus.protocols.values import value
 
-# Robots whose last release is remembered. An older stop would hold again, until it is released.
+# Maximum number of robots whose last release is kept. The stop of an evicted robot would apply
+# again until it is released.
 ENDED_MAX = 1024
 
 
 class ReleaseStatus(IntEnum):
-    """What became of a release."""
+    """Status of a release."""
 
     DONE = 0
     SESSION_EXPIRED = 1
@@ -28,7 +29,7 @@ class ReleaseStatus(IntEnum):
 
 @value
 class ReleaseStops(OperationCommand):
-    """End these stops, and earlier ones of the same robots; a later stop holds."""
+    """Command to release these stops and earlier ones of the same robots, not later ones."""
 
     format: ClassVar[int] = 7
 
@@ -37,7 +38,7 @@ class ReleaseStops(OperationCommand):
 
 @value
 class ReleaseOutcome(OperationOutcome):
-    """What came of a release: the stops that it named."""
+    """Outcome of a release, with the stops that it named."""
 
     status: ReleaseStatus
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)] = ()
@@ -45,16 +46,16 @@ class ReleaseOutcome(OperationOutcome):
 
 @value
 class ReleasesImage:
-    """The whole state: the last stop of each robot that was released, the latest release last."""
+    """State image: the last released stop of each robot, most recent release last."""
 
     ended: tuple[Stop, ...]
 
 
 class StopReleases(ReplicatedType):
     """
-    The stops that have ended.
+    The released stops.
 
-    :ivar changes: how many releases this object has taken in.
+    :ivar changes: number of releases that this object has applied.
     """
 
     number = 16
@@ -68,15 +69,15 @@ class StopReleases(ReplicatedType):
 
     @property
     def ended(self) -> Mapping[str, Order]:
-        """Return the order of the last stop of each robot that was released."""
+        """Return the order of each robot's last released stop."""
         return self._ended
 
     def apply(self, index: int, time_ms: int, command: ReleaseStops) -> tuple[ReleaseOutcome, bool]:
-        """Release the stops that are named."""
+        """Release the given stops."""
         changed = False
         for stop in command.stops:
             if stop.order > self._ended.get(stop.robot, (-1, -1)):
-                # The latest goes to the end.
+                # Move the latest release to the end.
                 self._ended.pop(stop.robot, None)
                 self._ended[stop.robot] = stop.order
                 changed = True
@@ -86,18 +87,18 @@ class StopReleases(ReplicatedType):
         return ReleaseOutcome(ReleaseStatus.DONE, command.stops), changed
 
     def expired(self, index: int) -> ReleaseOutcome:
-        """Say that it may have been done before."""
+        """Report that the session expired, so the release may already have been applied."""
         return ReleaseOutcome(ReleaseStatus.SESSION_EXPIRED)
 
     def to_image(self) -> ReleasesImage | None:
-        """Return the whole state."""
+        """Return the state image."""
         if not self._ended:
             return None
         return ReleasesImage(tuple(Stop(robot, *last) for robot, last in self._ended.items()))
 
     @classmethod
     def restored(cls, image: ReleasesImage, index: int) -> Self:
-        """Return the state of an image."""
+        """Restore the state from an image."""
         state = cls()
         state._ended = {stop.robot: stop.order for stop in image.ended}
         state.changes = 1

@@ -1,8 +1,8 @@
 """
-Open subjects: whose evidence is in, what it says together, and whether the policy is met.
+Open subjects: the collected evidence, its fusion and the policy check.
 
-One `Subjects` holds every round that is open at this robot. Times are nanoseconds of the local
-monotonic clock; the age of a peer's evidence came with it, so no two clocks are compared.
+`Subjects` holds all open rounds of this robot. Times are in nanoseconds of the local monotonic
+clock. A peer's evidence carries its age, so clocks are never compared.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from swarm_consensus.decision.types import Contribution, Gossip, Level, Status, 
 from swarm_consensus.protocols.values import value
 
 WEIGHT_MAX = 1_000.0
-# Where evidence fades it is fused again after this part of its half-life, at the latest.
+# Decaying evidence is fused again after at most this fraction of its half-life.
 FADING_STEP = 1 / 256
 
 
 class EvidenceResult(Enum):
-    """What became of a piece of evidence."""
+    """Result of submitting a piece of evidence."""
 
     ACCEPTED = 'accepted'
     OLD = 'older than what this robot already gave'
@@ -53,7 +53,7 @@ class _Round:
     quorum_ns: int | None = None
     held: dict[str, _Held] = field(default_factory=dict)
     changes: int = 0
-    # The last fusion, what it was of, (changes, robots still fresh), and when.
+    # Cached fusion result, its key (changes, number of fresh robots) and its time.
     fused: tuple[Floats, float] | None = None
     fused_of: tuple[int, int] = (0, 0)
     fused_ns: int = 0
@@ -62,14 +62,14 @@ class _Round:
 @value
 class Fused:
     """
-    Evidence of some robots as one distribution.
+    The evidence of several robots, fused into one distribution.
 
-    :param probabilities: of the labels.
-    :param robots: how many.
-    :param voters: who they are, sorted; () where they are not known by name.
-    :param oldest_ns: age of the oldest evidence in it.
-    :param spread: how far the robots are apart, 0..1 (fusion.spread); -1 at level committed.
-    :param doubt: why robots that lie may not be outvoted, where that was asked for; '' else.
+    :param probabilities: probability of each label.
+    :param robots: number of contributing robots.
+    :param voters: sorted names of the contributing robots; () if the names are unknown.
+    :param oldest_ns: age of the oldest evidence.
+    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 at level committed.
+    :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
     """
 
     probabilities: Floats
@@ -82,7 +82,7 @@ class Fused:
 
 @value
 class View:
-    """What the evidence of an open subject says now, whether or not it is enough."""
+    """Current fusion result of an open subject, whether or not it meets the policy."""
 
     robots: tuple[str, ...]
     leading: str
@@ -91,16 +91,16 @@ class View:
 
 class Subjects:
     """
-    The rounds that are open at one robot.
+    The open rounds of one robot.
 
-    :param open_max: rounds open at once; evidence that would open another is refused.
+    :param open_max: maximum number of open rounds; evidence that would open another is refused.
     """
 
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
         self._rounds: dict[str, _Round] = {}
-        # When a subject was last closed: evidence born before that must not open it again.
+        # Time each subject was last closed; older evidence must not reopen it.
         self._closed_ns: OrderedDict[str, int] = OrderedDict()
 
     @property
@@ -109,16 +109,16 @@ class Subjects:
         return self._rounds.keys()
 
     def policy(self, subject: str) -> Policy | None:
-        """Return the policy that serves a subject."""
+        """Return the policy of a subject."""
         return self._policies.find(subject)
 
     def first_ns(self, subject: str) -> int | None:
-        """Return when the first evidence of the open round was born."""
+        """Return the creation time of the open round's first evidence."""
         held = self._rounds.get(subject)
         return None if held is None else held.first_ns
 
     def offer(self, contribution: Contribution, now_ns: int) -> EvidenceResult:
-        """Take in evidence, own or a peer's; it opens the subject where it is not open."""
+        """Accept local or peer evidence, opening the subject if necessary."""
         policy = self._policies.find(contribution.subject)
         if policy is None:
             return EvidenceResult.NO_POLICY
@@ -146,10 +146,10 @@ class Subjects:
 
     def open_for(self, subject: str, first_ns: int) -> bool:
         """
-        Open a subject for evidence that others hold.
+        Open a subject whose evidence is held by other robots.
 
-        :param first_ns: when the first of it was born.
-        :returns: whether it is open.
+        :param first_ns: creation time of the first evidence.
+        :returns: whether the subject is open.
         """
         policy = self._policies.find(subject)
         if policy is None:
@@ -159,7 +159,7 @@ class Subjects:
         return subject in self._rounds
 
     def evidence(self, subject: str, robot: str, now_ns: int) -> tuple[Contribution, int] | None:
-        """Return a robot's evidence on an open subject, while it counts, and its age in ns."""
+        """Return a robot's unexpired evidence on an open subject, and its age in ns."""
         current = self._rounds.get(subject)
         held = None if current is None else current.held.get(robot)
         if current is None or held is None:
@@ -169,12 +169,12 @@ class Subjects:
         return None if limit_ns and age_ns > limit_ns else (held.contribution, age_ns)
 
     def pooled(self, subject: str, now_ns: int) -> Fused | None:
-        """Return what the evidence held here says together; None: there is none."""
+        """Return the fusion of the locally held evidence, or None if there is none."""
         current = self._rounds.get(subject)
         return None if current is None else _fused(current, now_ns)
 
     def depart(self, robots: Collection[str]) -> list[str]:
-        """Let the evidence of robots go that are gone; returns the open subjects it was in."""
+        """Drop the evidence of departed robots and return the affected open subjects."""
         left: list[str] = []
         for subject, current in self._rounds.items():
             gone = [robot for robot in robots if robot in current.held]
@@ -186,7 +186,7 @@ class Subjects:
         return left
 
     def close(self, subject: str, now_ns: int) -> None:
-        """End the round of a subject; only evidence born after now opens another."""
+        """Close the round of a subject; only evidence created later opens a new one."""
         self._rounds.pop(subject, None)
         self._closed_ns[subject] = now_ns
         self._closed_ns.move_to_end(subject)
@@ -195,7 +195,7 @@ class Subjects:
 
     def view(self, subject: str, now_ns: int, given: Fused | None = None) -> View:
         """
-        Return what the fresh evidence of a subject says; no evidence: an empty view.
+        Return a view of a subject's fresh evidence; it is empty without evidence.
 
         :param given: as for `verdict`.
         """
@@ -213,11 +213,11 @@ class Subjects:
         self, subject: str, now_ns: int, alive: Collection[str], given: Fused | None = None
     ) -> Verdict | None:
         """
-        Return what the evidence decides, or None while the policy says to wait.
+        Return the verdict on a subject, or None while the policy requires waiting.
 
         :param alive: robots whose evidence is worth waiting for.
-        :param given: what the evidence of the swarm says, where the robots do not hold that of each
-            other (`Policy.gossip`); None: that is not known yet.
+        :param given: the swarm's fused evidence, if robots do not hold each other's evidence
+            (`Policy.gossip`); None if not yet known.
         """
         current = self._rounds.get(subject)
         if current is None:
@@ -287,13 +287,13 @@ def _fresh(current: _Round, now_ns: int) -> Mapping[str, _Held]:
 
 
 def _fused(current: _Round, now_ns: int) -> Fused | None:
-    """Return what the fresh evidence of a round says together; None: there is none."""
+    """Fuse the fresh evidence of a round; return None if there is none."""
     fresh = _fresh(current, now_ns)
     if not fresh:
         return None
     policy = current.policy
-    # A subject that waits is looked at every tick; the fusion is redone only when it can differ.
-    # Evidence leaves `fresh` only by age, so the count tells whether any did.
+    # Pending subjects are polled every tick, so recompute the fusion only if it can change.
+    # Evidence leaves `fresh` only by expiring, so the count detects that.
     key = (current.changes, len(fresh))
     step_ns = policy.half_life_ns * FADING_STEP
     faded = bool(policy.half_life_ns) and now_ns - current.fused_ns > step_ns
@@ -310,7 +310,7 @@ def _fused(current: _Round, now_ns: int) -> Fused | None:
             ],
             dtype=np.float64,
         )
-        # The log has no place for it, and it takes as long as the fusion.
+        # Skip the spread: the log has no field for it, and it costs as much as the fusion.
         apart = -1.0 if policy.level is Level.COMMITTED else spread(rows, weights)
         current.fused = (fuse(policy.fusion, rows, weights), apart)
         current.fused_of = key

@@ -1,8 +1,8 @@
 """
-The data of tasks: what a task is about, which only the programs of users read.
+Task data: an opaque payload that only user programs read.
 
-Each is a key of the key-value store, from when its task is added until that has ended. So it is in
-snapshots as every key is, and read like one.
+The payload is stored in the key-value store from when its task is added until it ends. It is
+therefore included in snapshots and read like any other key.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarm_consensus.protocols.tasks import (
     TaskResultStatus,
 )
 
-# The format that brought it. Before, robots of the first release let users write such keys.
+# Format that introduced task data. The first release let users write these keys.
 TASK_DATA_FORMAT = 8
 
 
@@ -35,14 +35,14 @@ def data_key(task: str) -> str:
 
 
 def object_key(task: str) -> str:
-    """Return the key that holds the id of the object that a task is at."""
+    """Return the key that holds the ID of a task's target object."""
     return f'{RESERVED_PREFIX}task_objects/{task}'
 
 
 def add_with_keys(
     book: TaskBook, store: KeyValueStore, index: int, add: AddTask, keys: Mapping[str, bytes]
 ) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
-    """Add a task and keys, or nothing; returns what `TaskBook.apply` does, and the events."""
+    """Atomically add a task and keys; return the `TaskBook.apply` result and the events."""
     events: Sequence[Event] = ()
     if book.record(add.task.task) is None:
         puts = [Put(key, content) for key, content in keys.items()]
@@ -59,10 +59,10 @@ def add_with_keys(
 def forget_data(
     store: KeyValueStore, index: int, format_: int, changed: Iterable[TaskRecord]
 ) -> Sequence[Event]:
-    """Delete the keys of the tasks that have ended; returns the events."""
+    """Delete the keys of finished tasks and return the events."""
     if format_ < TASK_DATA_FORMAT:
         return ()
     names = [record.name for record in changed if record.status.ended]
     ended = [key(name) for name in names for key in (data_key, object_key)]
-    # Of a key that is not there, there is no event.
+    # Deleting a missing key produces no event.
     return [event for key in ended for event in store.apply(index, Delete(key))[1]]

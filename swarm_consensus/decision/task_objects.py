@@ -1,9 +1,9 @@
 """
-Tasks at objects of the map: which object each is at, and where that is by now.
+Tasks attached to map objects, and the current positions of those objects.
 
-The id of the object is a key of the key-value store, as the data of a task is, from when the task
-is added until it has ended. Whoever leads has the task moved after its object
-(runtime/task_object_feature.py), so its place is the same at all robots.
+Like task data, the object ID is stored in the key-value store from when the task is added until it
+ends. The leader moves the task to follow its object (runtime/task_object_feature.py), so its
+position is the same on all robots.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from swarm_consensus.protocols.tasks import (
     TaskResult,
 )
 
-# The format that brought them.
+# Format that introduced tasks at objects.
 TASK_OBJECTS_FORMAT = 10
 OBJECTS_PREFIX = object_key('')
 ID_BYTES_MAX = 4 * ID_CHARACTERS_MAX
 
 
 def tasks_at_objects(book: TaskBook, store: KeyValueStore) -> Iterator[tuple[TaskRecord, str]]:
-    """Iterate over the tasks at objects that have not ended, each with the id of its object."""
+    """Yield each unfinished task at an object, with the ID of that object."""
     count = len(book.live)
     page = store.range(OBJECTS_PREFIX, prefix_end(OBJECTS_PREFIX), count, count * ID_BYTES_MAX)
     for item in page.items:
@@ -44,14 +44,14 @@ def apply_with_keys(
     index: int,
     operation: AddTaskWithData | AddTaskAtObject | MoveTasks,
 ) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
-    """Do an operation on tasks and their keys; returns what `TaskBook.apply` does, and events."""
+    """Apply a task operation with keys; return the `TaskBook.apply` result and events."""
     if isinstance(operation, MoveTasks):
         result, changes = book.move(index, store.leases.time_ms, operation.moves)
         events: list[Event] = []
         for move in operation.moves:
             key, content = object_key(move.task), move.object.encode()
             item = store.get(key)
-            # An object that two parts of the swarm had named has another id when they meet.
+            # An object that was named in two partitions can change its ID when they merge.
             if item is not None and item.value != content:
                 events += store.apply(index, Put(key, content))[1]
         return result, changes, events

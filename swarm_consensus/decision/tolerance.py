@@ -1,4 +1,4 @@
-"""How many faulty robots the agreed level bears in a swarm, and of what kind."""
+"""Number and kind of faulty robots that the agreed level tolerates."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ from swarm_consensus.protocols.agreement.messages import ROBOTS_MAX
 from swarm_consensus.protocols.agreement.quorum import Thresholds, faults_most
 from swarm_consensus.protocols.values import value
 
-# What may be assumed of faulty robots: anything at all, that they only stop, or the first where
-# the robots have keys and the second where they have not.
+# Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have
+# keys and crash-only otherwise.
 ASSUMPTIONS = ('auto', 'byzantine', 'crash')
 
 
 @value
 class Tolerance:
     """
-    What the agreed level bears.
+    Fault tolerance of the agreed level.
 
-    :param lies: whether faulty robots may do anything; otherwise they only stop.
-    :param faults: how many there may be.
+    :param lies: whether faulty robots may behave arbitrarily; otherwise they only crash.
+    :param faults: maximum number of faulty robots.
     """
 
     lies: bool
@@ -26,13 +26,13 @@ class Tolerance:
 
 def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) -> Tolerance:
     """
-    Return what a swarm bears.
+    Return how many faulty robots the swarm tolerates, and of what kind.
 
     :param assumption: one of ASSUMPTIONS.
-    :param faults_max: how many faulty robots; -1: as many as can be.
+    :param faults_max: number of faulty robots to tolerate; -1 means as many as possible.
     :param robots: size of the swarm.
-    :param has_keys: whether its robots have keys to sign with.
-    :raises ValueError: so many are not borne, with the reason and what to change.
+    :param has_keys: whether the robots have signing keys.
+    :raises ValueError: the swarm cannot tolerate that many; the message suggests a fix.
     """
     lies = assumption == 'byzantine' or (assumption == 'auto' and has_keys)
     if problem := too_many(robots):
@@ -42,7 +42,7 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
             raise ValueError(problem)
         return Tolerance(lies, faults_max)
     faults = faults_most(robots, lies)
-    # A robot alone has nobody to lie to. For several it would be a promise of nothing.
+    # A single robot has no peer to lie to. With more, tolerating 0 liars guarantees nothing.
     if lies and not faults and robots > 1:
         said = '' if assumption == 'byzantine' else ', which is byzantine where there are keys'
         raise ValueError(
@@ -54,7 +54,7 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
 
 
 def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
-    """Return why a swarm does not bear so many faulty robots, and what to change; '' if it does."""
+    """Return why a swarm cannot tolerate this many faults and the fix, or '' if it can."""
     try:
         Thresholds(robots, faults, lies)
     except ValueError as error:
@@ -66,7 +66,7 @@ def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
 
 
 def too_many(robots: int) -> str:
-    """Return why a swarm is too large for the agreed level; '' where it is not."""
+    """Return why a swarm is too large for the agreed level, or '' if it is not."""
     if robots <= ROBOTS_MAX:
         return ''
     return f'the level agreed serves {ROBOTS_MAX} robots, and these are {robots}'

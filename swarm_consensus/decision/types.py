@@ -1,4 +1,4 @@
-"""Values that pass between evidence, policy, log and user."""
+"""Value types shared by evidence, policies, the log and user code."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ ANY_REVISION = -1
 
 
 class Level(IntEnum):
-    """How firm an answer is; numbers are those of msg/Decision.msg."""
+    """Consistency level of a decision; the values match msg/Decision.msg."""
 
     FUSED = 1
     AGREED = 2
@@ -43,7 +43,7 @@ class Level(IntEnum):
 
 
 class Gossip(Enum):
-    """How evidence spreads from robot to robot; the values are those in swarm.yaml."""
+    """Gossip mode for evidence; the values match swarm.yaml."""
 
     EXACT = 'exact'
     AVERAGING = 'averaging'
@@ -51,7 +51,7 @@ class Gossip(Enum):
 
 
 class Status(IntEnum):
-    """The status of an answer; the numbers are those of msg/Decision.msg."""
+    """Status of a decision; the values match msg/Decision.msg."""
 
     DECIDED = 1
     LOW_CONFIDENCE = 2
@@ -63,23 +63,24 @@ class Status(IntEnum):
 
     @property
     def answered(self) -> bool:
-        """Whether a decision with this status names an answer."""
+        """Return whether a decision with this status contains an answer."""
         return self in (Status.DECIDED, Status.LOW_CONFIDENCE)
 
 
 @value
 class Contribution:
     """
-    One robot's newest evidence about one subject, as it travels between robots.
+    One robot's latest evidence on one subject, as sent between robots.
 
-    Of two contributions of a robot to a subject the one with the larger (incarnation, sequence)
-    is in force, whatever order they arrive in, so evidence is never counted twice.
+    For each robot and subject, the contribution with the larger (incarnation, sequence) wins
+    regardless of arrival order, so evidence is never counted twice.
 
-    :param labels_hash: hash of the ordered labels; contributions over other labels do not mix.
+    :param labels_hash: hash of the ordered labels; contributions with different labels are not
+        mixed.
     :param log_likelihood: natural-log likelihood of each label.
     :param weight: exponent of this robot's evidence in the pool, > 0.
-    :param age_us: time since the sensor took the data, when this was sent. An age and not a
-        stamp: the robots' clocks need not agree.
+    :param age_us: age of the sensor data at send time. Using an age instead of a timestamp means
+        that clocks need not be synchronized.
     """
 
     robot: str
@@ -95,12 +96,12 @@ class Contribution:
 @value
 class Verdict:
     """
-    What the evidence at one robot says once the policy of the subject is met or has run out.
+    Result of the evidence on one robot once the policy is met or its deadline passes.
 
-    :param robots: how many robots' evidence is in it.
-    :param oldest_ns: age of the oldest of it.
-    :param spread: how far the robots are apart (fusion.spread).
-    :param reason: in words, where it cannot be held for sure.
+    :param robots: number of contributing robots.
+    :param oldest_ns: age of the oldest evidence.
+    :param spread: disagreement between the robots (fusion.spread).
+    :param reason: explanation if the result is not guaranteed.
     """
 
     status: Status
@@ -116,12 +117,13 @@ class Verdict:
 @value
 class Command:
     """
-    What stands in a COMMAND entry of the log: put a choice in force for a subject.
+    Log command that decides a choice for a subject.
 
-    :param request_id: the same id is applied once, however often it stands in the log
+    :param request_id: each ID is applied once, even if the log contains duplicates
         (protocols/sessions.py).
-    :param expected_revision: apply only if the subject stands at this revision; ANY_REVISION: any.
-    :param elapsed_us: first evidence to proposal, at the proposer.
+    :param expected_revision: apply only if the subject has this revision; ANY_REVISION skips the
+        check.
+    :param elapsed_us: time from the first evidence to the proposal, measured by the proposer.
     :param acked: as in protocols.sessions.Sessions.admit.
     :param base_index: as in protocols.sessions.Sessions.admit.
     """
@@ -143,10 +145,10 @@ class Command:
 @value
 class KeyValueCommand:
     """
-    What stands in a COMMAND entry of the log: one operation on the key-value store.
+    Log command for one operation on the key-value store.
 
     :param request_id: as in Command.
-    :raises ValueError: unless it has exactly one operation.
+    :raises ValueError: the command does not have exactly one operation.
     """
 
     request_id: str
@@ -164,7 +166,7 @@ class KeyValueCommand:
 
     @property
     def operation(self) -> Operation:
-        """Return what is to be done."""
+        """Return the operation that is set."""
         operation = self.put or self.delete or self.grant or self.keep_alive or self.revoke
         assert operation is not None
         return operation
@@ -173,7 +175,7 @@ class KeyValueCommand:
 @value
 class TransactionCommand:
     """
-    What stands in a COMMAND entry of the log: a transaction of the key-value store.
+    Log command for a transaction on the key-value store.
 
     :param request_id: as in Command.
     """
@@ -188,12 +190,12 @@ class TransactionCommand:
 @value
 class TimeCommand:
     """
-    What stands in a COMMAND entry of the log: time has passed for the leases.
+    Log command that advances the time of the leases.
 
-    Of two that follow the same one, the first in the log counts; so it needs no session.
+    If two commands have the same predecessor, only the first counts, so no session is needed.
 
-    :param previous_index: log index of the TimeCommand that it follows; 0: none.
-    :param elapsed_ms: time that the leader saw pass since that one.
+    :param previous_index: log index of the preceding TimeCommand; 0 if there is none.
+    :param elapsed_ms: time since the preceding TimeCommand, measured by the leader.
     """
 
     request_id: str
@@ -204,7 +206,7 @@ class TimeCommand:
 @value
 class MissionCommand:
     """
-    What stands in a COMMAND entry of the log: one operation on the missions.
+    Log command for one operation on missions.
 
     :param request_id: as in Command.
     """
@@ -218,10 +220,10 @@ class MissionCommand:
 @value
 class TaskCommand:
     """
-    What stands in a COMMAND entry of the log: one operation on the book of tasks.
+    Log command for one operation on the task book.
 
     :param request_id: as in Command.
-    :raises ValueError: unless it has exactly one operation.
+    :raises ValueError: the command does not have exactly one operation.
     """
 
     request_id: str
@@ -243,14 +245,14 @@ class TaskCommand:
 
     @property
     def operation(self) -> TaskOperation:
-        """Return what is to be done."""
+        """Return the operation that is set."""
         return next(each for each in self._operations if each is not None)
 
 
 @value
 class TaskWithDataCommand:
     """
-    What stands in a COMMAND entry of the log: add a task, and its data.
+    Log command that adds a task with its data.
 
     :param request_id: as in Command.
     """
@@ -264,7 +266,7 @@ class TaskWithDataCommand:
 @value
 class ObjectTaskCommand:
     """
-    What stands in a COMMAND entry of the log: an operation on tasks at objects of the map.
+    Log command for an operation on tasks at map objects.
 
     :param request_id: as in Command.
     """
@@ -291,8 +293,8 @@ AnyCommand = (
 def keyvalue_command(
     request_id: str, operation: Operation, acked: int, base_index: int
 ) -> KeyValueCommand:
-    """Return the command that asks for an operation."""
-    # By far the most.
+    """Wrap a key-value operation in a command."""
+    # By far the most common case.
     if isinstance(operation, Put):
         return KeyValueCommand(request_id, acked, base_index, operation)
     field = _KEYVALUE_FIELDS[type(operation)]
@@ -302,7 +304,7 @@ def keyvalue_command(
 def task_command(
     request_id: str, operation: TaskOperation, acked: int, base_index: int
 ) -> TaskCommand:
-    """Return the command that asks for an operation on the book of tasks."""
+    """Wrap a task operation in a command."""
     field = _TASK_FIELDS[type(operation)]
     return TaskCommand(request_id, acked, base_index, **{field: operation})  # type: ignore[arg-type]
 
@@ -326,13 +328,14 @@ _TASK_FIELDS: dict[type, str] = {
 @value
 class Decision:
     """
-    An answer with its level, its status and who stood behind it (msg/Decision.msg).
+    An answer with its level, status and supporting robots (msg/Decision.msg).
 
-    :param latency_s: first evidence or proposal until this robot knew the answer.
-    :param robots: how many robots' evidence is in it.
-    :param oldest_age_s: age of the oldest evidence in it, when the answer was given; -1: not known,
-        as only the level FUSED knows it.
-    :param spread: how far the robots are apart, 0..1 (fusion.spread); -1: not known, likewise.
+    :param latency_s: time from the first evidence or proposal until this robot knew the answer.
+    :param robots: number of contributing robots.
+    :param oldest_age_s: age of the oldest evidence at decision time; -1 (unknown) except at level
+        FUSED.
+    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 (unknown) except at
+        level FUSED.
     """
 
     subject: str
@@ -354,5 +357,5 @@ class Decision:
 
 
 def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:
-    """Return a decision that carries a status and the reason, and no answer."""
+    """Return a decision with a status and a reason but no answer."""
     return Decision(subject, 0, '', b'', 0.0, level, status, 0, 0, '', (), 0.0, reason)

@@ -1,8 +1,8 @@
 """
-The model of the demo: trained in seconds on real handwritten digits, and written as ONNX.
+The demo's model, trained in seconds on handwritten digits and exported as ONNX.
 
-The 1,797 digits are split once by the seed: most to train, some to find the temperature, and the
-rest, which no training saw, are the signs that the robots are shown.
+The seed splits the 1,797 digits into a training set, a set for calibrating the temperature, and the
+held-out signs that the robots are shown.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class TrainedModel:
 
     :param signs: shape (n, 8, 8), 0..1.
     :param truths: shape (n,), the digit of each sign.
-    :param accuracy: on views of the calibration digits by unknown cameras, 0..1.
+    :param accuracy: accuracy on the calibration digits as seen by random cameras, 0..1.
     """
 
     path: Path
@@ -45,9 +45,9 @@ class TrainedModel:
 
 def train(folder: Path, seed: int) -> TrainedModel:
     """
-    Train the model and write `digits.onnx` into a folder.
+    Train the model and write `digits.onnx` to a directory.
 
-    :raises ImportError: scikit-learn is missing; it comes with the extra `demo`.
+    :raises ImportError: scikit-learn is missing; it is part of the `demo` extra.
     """
     from sklearn.datasets import load_digits
     from sklearn.neural_network import MLPClassifier
@@ -67,7 +67,7 @@ def train(folder: Path, seed: int) -> TrainedModel:
         learning_rate_init=2e-3,
         alpha=1e-3,
         max_iter=EPOCHS,
-        # Stopping at the epochs given is what is wanted, not a failure to converge.
+        # Always train for the given number of epochs; convergence is not required.
         n_iter_no_change=EPOCHS,
         tol=0.0,
         random_state=seed,
@@ -96,7 +96,7 @@ def _fit_quietly(network: object, inputs: NDArray[np.float32], truths: NDArray[n
     from sklearn.exceptions import ConvergenceWarning
     from threadpoolctl import threadpool_limits
 
-    # On small matrices the threads of BLAS cost ten times what they bring on a busy machine.
+    # On a busy machine, BLAS threads cost ten times what they save on small matrices.
     with warnings.catch_warnings(), threadpool_limits(1):
         warnings.simplefilter('ignore', ConvergenceWarning)
         network.fit(inputs, truths)  # type: ignore[attr-defined]
@@ -105,7 +105,7 @@ def _fit_quietly(network: object, inputs: NDArray[np.float32], truths: NDArray[n
 def _views(
     images: NDArray[np.float64], targets: NDArray[np.int64], each: int, random: np.random.Generator
 ) -> tuple[NDArray[np.float32], NDArray[np.int64]]:
-    """Return pictures by unknown cameras, shape (n * each, SIDE * SIDE), and their digits."""
+    """Return images from random cameras, shape (n * each, SIDE * SIDE), and their digits."""
     pictures = np.empty((len(images) * each, SIDE * SIDE), dtype=np.float32)
     scenes = [scene_of(image) for image in images]
     for row in range(len(pictures)):
@@ -122,7 +122,7 @@ def write_onnx(
     out_bias: NDArray[np.float64],
 ) -> None:
     """
-    Write a network of one hidden layer as an ONNX model: picture (1, 1, SIDE, SIDE) to logits.
+    Export a one-hidden-layer network as ONNX: image (1, 1, SIDE, SIDE) to logits.
 
     :param hidden: shape (SIDE * SIDE, hidden).
     :param hidden_bias: shape (hidden,).

@@ -1,4 +1,4 @@
-"""How the demonstration looks while it runs: a live table for people, plain lines for a file."""
+"""Progress display of the demo: a live table on a terminal, plain lines otherwise."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from swarm_consensus.demo.score import share
 from swarm_consensus.demo.show import Moment
 from swarm_consensus.demo.views import view_of
 
-LINES_EVERY = 20  # signs, where nobody watches live
+LINES_EVERY = 20  # signs per line without a terminal
 
 
 class Display:
     """
-    Shows the demonstration; a context manager.
+    Context manager that displays the demo's progress.
 
-    :param console: a terminal gets the live table, anything else lines.
+    :param console: a terminal gets the live table; any other output gets plain lines.
     """
 
     def __init__(self, console: Console) -> None:
@@ -46,11 +46,11 @@ class Display:
             self._live.__exit__(kind, error, trace)
 
     def say(self, text: str) -> None:
-        """Print a line that stays."""
+        """Print a permanent line."""
         self._console.print(text, highlight=False, soft_wrap=True)
 
     def watch(self, moment: Moment) -> None:
-        """Show how it stands after a sign."""
+        """Show the score after a sign."""
         if self._live is not None:
             self._live.update(picture(moment), refresh=True)
         elif len(moment.score.signs) % LINES_EVERY == 0:
@@ -58,7 +58,7 @@ class Display:
 
 
 def line(moment: Moment) -> str:
-    """Return how it stands as one line."""
+    """Format the score as one line."""
     score = moment.score
     alone = ' '.join(f'{share(score.robot(robot)):.0%}' for robot in score.robots)
     sign = score.signs[-1]
@@ -71,7 +71,7 @@ def line(moment: Moment) -> str:
 
 
 def picture(moment: Moment) -> Group:
-    """Return how it stands as a table of robots, centre and swarm."""
+    """Format the score as a table of the robots, central fusion and the swarm."""
     score = moment.score
     sign = score.signs[-1]
     result = Table(title=f'sign {sign.number}: {sign.truth}', title_justify='left')

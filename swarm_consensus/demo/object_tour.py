@@ -1,7 +1,7 @@
 """
-Has robots look for objects and drive to each that they find: `swarm sim FILE --ros --tasks`.
+Demo in which robots search for objects and visit each: `swarm sim FILE --ros --tasks`.
 
-On the public client alone: places to look at are tasks, and so is each object of the map.
+It uses only the public client. Each viewpoint and each map object is a task.
 
     python -m swarm_consensus.demo.object_tour robot_1 robot_2
 """
@@ -24,7 +24,7 @@ from swarm_consensus.simulation.embedded.arena import Arena, rooms
 
 SEARCH, VISIT = 'search/', 'visit/'
 APART_M = 2.6
-# From this probability on there is something that is worth the way.
+# Minimum existence probability for an object to be worth visiting.
 EXISTENCE_MIN = 0.8
 VISIT_S = 2.0
 LOOK_S, DISCOVERY_S = 1.0, 60.0
@@ -34,9 +34,9 @@ class Tour:
     """
     The tasks of one search: a task at each viewpoint, and one at each object of the map.
 
-    :param run: prefix of the task names, as those of earlier runs may be in the log.
+    :param run: prefix of the task names, since the log may contain tasks of earlier runs.
     :ivar places: the viewpoints that the robots can reach.
-    :ivar tasks: as of the last step, by name without the prefix.
+    :ivar tasks: task states as of the last step, by name without the prefix.
     :ivar objects: the likely objects, as of the last step.
     """
 
@@ -86,13 +86,13 @@ class Tour:
 
 
 def described(each: MapObject) -> str:
-    """Return what an object is and where."""
+    """Describe an object's label and position."""
     x, y, _ = each.position
     return f'{each.id} is a {each.label} ({each.probabilities[0]:.2f}) at {x:.2f}, {y:.2f}'
 
 
 def tell(name: str, state: TaskState) -> None:
-    """Say how the visit of an object stands, where that is worth a line."""
+    """Print the status of an object's visit if it has started or ended."""
     who = ', '.join(state.robots)
     if state.status is TaskStatus.STARTED:
         print(f'{who} drives to {name}', flush=True)
@@ -119,7 +119,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument('--arena', type=Path, help='floor plan (default: the four rooms)')
     options = parser.parse_args(arguments)
     arena = read_arena(options.arena) if options.arena else Arena(rooms(), (), {})
-    # Whoever ends the simulation ends this, too.
+    # Exit cleanly when the simulation sends SIGTERM.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         asyncio.run(_run(options.robots, arena))

@@ -1,4 +1,4 @@
-"""The last words of the demonstration: a short table, and a plot as PNG."""
+"""Final report of the demo: a short table and a PNG plot."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.demo.views import view_of
 
 
 def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
-    """Return (what, value, remark) for every line of the closing table."""
+    """Return (name, value, remark) for each row of the summary table."""
     score = outcome.score
     result = []
     for index, robot in enumerate(score.robots):
@@ -49,7 +49,7 @@ def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
 
 
 def table(outcome: Outcome) -> Table:
-    """Return the closing table."""
+    """Return the summary table."""
     result = Table(title='What came of it', title_justify='left')
     for name, justify in (('', 'left'), ('', 'right'), ('', 'left')):
         result.add_column(name, justify=justify)  # type: ignore[arg-type]
@@ -63,7 +63,7 @@ def plot(outcome: Outcome, path: Path) -> None:
     """
     Draw accuracies with their confidence intervals, and the latency of each sign.
 
-    :param path: of the PNG.
+    :param path: path of the PNG file.
     """
     import matplotlib
 

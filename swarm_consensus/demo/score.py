@@ -1,4 +1,4 @@
-"""Who was right: every single robot, the swarm, and a central fusion of the same evidence."""
+"""Accuracy of each robot, the swarm and a central fusion of the same evidence."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ from swarm_consensus.protocols.values import value
 @value
 class Sign:
     """
-    One sign and what became of it.
+    One sign and the results for it.
 
-    :param guesses: what each robot alone would say, by robot; those that saw it.
-    :param central: what a centre would say that has all these beliefs; '' without any.
-    :param decided: what the swarm decided; '' if it did not.
-    :param latency: from showing the sign to every live robot knowing the decision, s; nan if not
-        decided.
+    :param guesses: individual guess of each robot that saw the sign.
+    :param central: result of fusing all beliefs centrally; '' if there are none.
+    :param decided: the swarm's decision; '' if there is none.
+    :param latency: seconds from showing the sign until all live robots know the decision; NaN if
+        undecided.
     """
 
     number: int
@@ -39,34 +39,34 @@ class Score:
     signs: list[Sign] = field(default_factory=list)
 
     def robot(self, name: str) -> tuple[int, int]:
-        """Return (right, seen) of a robot alone."""
+        """Return (correct, seen) for a single robot."""
         seen = [sign for sign in self.signs if name in sign.guesses]
         return sum(sign.guesses[name] == sign.truth for sign in seen), len(seen)
 
     @property
     def swarm(self) -> tuple[int, int]:
-        """Return (right, shown) of the swarm; a sign without a decision is not right."""
+        """Return (correct, shown) for the swarm; an undecided sign counts as wrong."""
         return sum(sign.decided == sign.truth for sign in self.signs), len(self.signs)
 
     @property
     def central(self) -> tuple[int, int]:
-        """Return (right, shown) of the central fusion."""
+        """Return (correct, shown) for the central fusion."""
         return sum(sign.central == sign.truth for sign in self.signs), len(self.signs)
 
     @property
     def latencies(self) -> list[float]:
-        """Return the latencies of the signs that were decided, s."""
+        """Return the latencies of the decided signs, in seconds."""
         return [sign.latency for sign in self.signs if sign.decided]
 
 
 def share(counts: tuple[int, int]) -> float:
-    """Return right / shown, or 0 where nothing was shown."""
+    """Return correct / shown, or 0 if nothing was shown."""
     right, shown = counts
     return right / shown if shown else 0.0
 
 
 def wilson(counts: tuple[int, int], z: float = 1.96) -> tuple[float, float]:
-    """Return the 95 % confidence interval of a share (Wilson, 1927)."""
+    """Return the 95 % confidence interval of a proportion (Wilson, 1927)."""
     right, shown = counts
     if not shown:
         return 0.0, 1.0
@@ -79,9 +79,9 @@ def wilson(counts: tuple[int, int], z: float = 1.96) -> tuple[float, float]:
 
 def fuse_centrally(beliefs: Mapping[str, Sequence[float]], labels: Sequence[str]) -> str:
     """
-    Return the label that the product of all likelihoods favours, as a centre would take it.
+    Return the label with the largest product of likelihoods, as a central baseline.
 
-    Written apart from the robots' own fusion, which it is compared with.
+    Implemented independently of the robots' fusion, which it is compared with.
 
     :param beliefs: natural-log likelihoods of the labels, by robot.
     """
@@ -94,5 +94,5 @@ def fuse_centrally(beliefs: Mapping[str, Sequence[float]], labels: Sequence[str]
 
 
 def guess(log_likelihood: Sequence[float], labels: Sequence[str]) -> str:
-    """Return what a robot alone would say."""
+    """Return a single robot's most likely label."""
     return labels[int(np.argmax(np.asarray(log_likelihood)))]

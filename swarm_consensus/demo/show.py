@@ -1,8 +1,8 @@
 """
-The course of the demonstration: train, start, show signs, kill the leader, let it return, compare.
+Demo sequence: train, start, show signs, kill the leader, restart it, compare.
 
-The verdict at the end is strict: every robot holds the same log, and everything that any robot
-ever said was decided stands in it.
+The final check is strict: all robots must have the same log, and it must contain every decision
+that any robot reported.
 """
 
 from __future__ import annotations
@@ -30,21 +30,21 @@ from swarm_consensus.demo.stage import Stage
 from swarm_consensus.demo.views import look, scene_of, view_of
 from swarm_consensus.protocols.values import value
 
-# Far more than it takes, as the machine may have other work.
+# Generous timeouts, since the machine may be busy.
 READY_S = 120.0
 DECISION_S = 60.0
-# Longer than a decision takes, also one that waits for a new leader.
+# Longer than a decision takes, even one that waits for a leader election.
 AGAIN_S = 1.0
 
 
 @value
 class Options:
     """
-    What to demonstrate.
+    Options of the demo.
 
-    :param signs: how many signs are shown; at least 4, so that something happens between them.
-    :param pace: pause between two signs for whoever watches, s.
-    :param seed: of the split of the digits, the training, the order and all views.
+    :param signs: number of signs to show; at least 4, to leave time for the kill and the restart.
+    :param pace: pause between signs in seconds, for viewers.
+    :param seed: seed for the data split, the training, the sign order and all views.
     """
 
     robots: int
@@ -57,11 +57,11 @@ class Options:
 @value
 class Moment:
     """
-    What there is to show after each sign.
+    State to display after each sign.
 
     :param live: robots that are up.
-    :param leader: '' for nobody.
-    :param decision: of the newest sign; None if there was none.
+    :param leader: name of the leader; '' if there is none.
+    :param decision: decision on the latest sign; None if there was none.
     """
 
     score: Score
@@ -73,12 +73,12 @@ class Moment:
 @dataclass(slots=True)
 class Outcome:
     """
-    How the demonstration ended.
+    Result of the demo.
 
-    :param killed: (number of the sign before which, robot).
-    :param returned: same, when the robot took part again; None if it never did.
-    :param failover: longest time that a sign took from the kill on, s.
-    :param faults: why the demonstration failed; none: it succeeded.
+    :param killed: (number of the first sign after the kill, robot).
+    :param returned: (sign number, robot) when the robot rejoined; None if it never did.
+    :param failover: longest decision latency after the kill, in seconds.
+    :param faults: reasons why the demo failed; empty on success.
     """
 
     score: Score
@@ -96,7 +96,7 @@ def swarm_yaml(options: Options, model: TrainedModel, domain_id: int) -> str:
     content = {
         'swarm': 'digits',
         'robots': options.robots,
-        # UDP: the shared memory of a process that is killed with -9 would stay behind.
+        # Use UDP, because a process killed with -9 would leak its shared memory.
         'network': {'domain_id': domain_id, 'discovery': 'localhost', 'transport': 'udp'},
         'storage': {'folder': 'state'},
         'inference': [
@@ -131,9 +131,9 @@ def perform(
     """
     Run the demonstration.
 
-    :param say: told what happens, a line at a time.
-    :param watch: told how it stands after each sign.
-    :raises RuntimeError: the swarm did not come up, or a robot does not answer at the end.
+    :param say: callback for progress messages, one line at a time.
+    :param watch: callback that receives the state after each sign.
+    :raises RuntimeError: the swarm did not start, or a robot does not respond at the end.
     """
     folder = options.output
     say(f'training on real handwritten digits (seed {options.seed}) ...')
@@ -193,14 +193,14 @@ def keep_showing(
     again: float = AGAIN_S,
 ) -> bool:
     """
-    Show something, as a camera does that looks at it, until it is known; return whether it is.
+    Call `show` repeatedly until `known` succeeds; return False on timeout.
 
-    A single picture may be lost, and what a model makes of it: nobody outside can tell whether
-    the nodes of a robot that have just started hear each other yet.
+    A single image or its inference result may be lost, because there is no way to check from
+    outside whether newly started nodes have discovered each other.
 
-    :param known: waits so many s for it.
-    :param timeout: s.
-    :param again: time between two pictures, s.
+    :param known: waits up to the given number of seconds for the result.
+    :param timeout: overall timeout in seconds.
+    :param again: interval between images, in seconds.
     """
     deadline = time.monotonic() + timeout
     while (left := deadline - time.monotonic()) > 0:
@@ -214,7 +214,7 @@ def _quiet(folder: Path) -> Mapping[str, str]:
     return {
         'RCUTILS_COLORIZED_OUTPUT': '0',
         'ROS_LOG_DIR': str((folder / 'log').resolve()),
-        # Small models on a machine with many processes: one thread each is the fastest.
+        # For small models on a machine with many processes, one thread each is fastest.
         'OMP_NUM_THREADS': '1',
         'OPENBLAS_NUM_THREADS': '1',
     }
@@ -230,7 +230,7 @@ def _wait_ready(stage: Stage, robots: Sequence[str], timeout: float) -> bool:
 
 
 class _Course:
-    """Sign after sign, with the kill and the return between them."""
+    """The sequence of signs, including the leader's kill and restart."""
 
     def __init__(
         self,
@@ -283,7 +283,7 @@ class _Course:
         self._outcome.killed = (number, leader)
 
     def _welcome(self, number: int) -> None:
-        """Count the robot that was killed as live once it takes part again."""
+        """Mark the killed robot as live once it has rejoined."""
         if self._back and self._stage.ready((*self._live, self._back)):
             self._say(f'sign {number}: {self._back} takes part again')
             self._live.append(self._back)
@@ -318,8 +318,8 @@ class _Course:
         began = time.monotonic()
         known = keep_showing(show, lambda seconds: stage.wait(decided, seconds))
         latency = time.monotonic() - began
-        # Beliefs and decisions travel on different topics: a belief that is in the decision can
-        # be the later one to arrive here.
+        # Beliefs and decisions use different topics, so a belief can arrive after the decision that
+        # includes it.
         stage.wait(lambda: live <= stage.beliefs.get(subject, {}).keys(), 0.2)
         with stage.changed:
             beliefs = dict(stage.beliefs.get(subject, {}))
@@ -346,7 +346,7 @@ class _Course:
         return decision
 
     def _read_logs(self) -> dict[str, tuple[str, list[Decision]]]:
-        """Read the log of every robot, and again where something was decided in between."""
+        """Read every robot's log, and retry if a decision was made in the meantime."""
         deadline = time.monotonic() + DECISION_S
         while True:
             logs = {robot: self._stage.read_log(robot) for robot in self._live}
@@ -354,7 +354,7 @@ class _Course:
                 return logs
 
     def _compare(self) -> None:
-        """Compare the logs of all robots, and look for what was said to be decided."""
+        """Compare the robots' logs and check that they contain every reported decision."""
         logs = self._read_logs()
         digests = {digest for digest, _ in logs.values()}
         entries = {

@@ -1,8 +1,8 @@
 """
-Where the demo meets the swarm: shows pictures to the robots, and hears what they publish.
+The demo's ROS interface: publishes camera images and subscribes to the results.
 
-One node with an executor in a thread of its own. Everything heard is kept under one lock; who
-waits for something waits on its condition.
+One node with an executor runs in its own thread. One lock protects all received data, and callers
+wait on its condition variable.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ READ_TIMEOUT_S = 30.0
 
 class Stage:
     """
-    The demo's place in the domain of the swarm; a context manager.
+    Context manager for the demo's node in the swarm's ROS domain.
 
     :param namespaces: namespace of each robot, by name.
     """
@@ -112,19 +112,19 @@ class Stage:
         self.statuses[robot] = message
 
     def wait(self, condition: Callable[[], bool], timeout: float) -> bool:
-        """Wait until something holds that depends on what is heard; returns whether it does."""
+        """Wait for a condition on the received data; return False on timeout."""
         with self.changed:
             return self.changed.wait_for(condition, timeout)
 
     def leader(self, live: Sequence[str]) -> str:
-        """Return who leads in the newest term that a live robot reports; '' for nobody."""
+        """Return the leader of the newest term that a live robot reports, or ''."""
         with self.changed:
             known = [self.statuses[robot] for robot in live if robot in self.statuses]
         newest = max(known, key=lambda status: status.term, default=None)
         return '' if newest is None else str(newest.leader)
 
     def ready(self, robots: Sequence[str]) -> bool:
-        """Return whether these robots follow one leader, hear each other, and see."""
+        """Return whether the robots share a leader, reach each other and receive images."""
         with self.changed:
             heard = [self.statuses.get(robot) for robot in robots]
         if any(status is None for status in heard):
@@ -143,11 +143,11 @@ class Stage:
             self.statuses.pop(robot, None)
 
     def sees(self, robot: str) -> bool:
-        """Return whether a robot listens to its camera."""
+        """Return whether a robot subscribes to its camera topic."""
         return bool(self._cameras[robot].get_subscription_count() > 0)
 
     def show(self, robot: str, picture: Image, frame_id: str) -> None:
-        """Put a picture on the camera topic of a robot."""
+        """Publish an image on a robot's camera topic."""
         message = ImageMessage()
         message.header.stamp = self._node.get_clock().now().to_msg()
         message.header.frame_id = frame_id
@@ -159,9 +159,9 @@ class Stage:
 
     def read_log(self, robot: str) -> tuple[str, list[Decision]]:
         """
-        Return (digest, decisions) of the whole log as a robot holds it, read linearizably.
+        Return (digest, decisions) of a robot's entire log, using linearizable reads.
 
-        :raises RuntimeError: the robot does not answer, or has no quorum.
+        :raises RuntimeError: the robot does not respond or has no quorum.
         """
         decisions: list[Decision] = []
         while True:

@@ -1,4 +1,4 @@
-"""What a robot's camera makes of a sign: each has its own weaknesses."""
+"""Simulated camera images of a sign, with different defects for each robot."""
 
 from __future__ import annotations
 
@@ -9,18 +9,18 @@ from scipy import ndimage
 from swarm_consensus.protocols.values import value
 
 Image = NDArray[np.uint8]
-SIDE = 16  # pixels, of the camera's picture
+SIDE = 16  # side of the camera image in pixels
 
 
 @value
 class View:
     """
-    How a camera sees.
+    Image defects of a camera.
 
-    :param noise: standard deviation of the pixel noise, 1 is the range from dark to bright.
-    :param occlusion: side of a square that hides a part of the picture, as a share of its side.
-    :param blur: standard deviation of the blur, pixels.
-    :param shift: largest shift in each direction, pixels.
+    :param noise: standard deviation of the pixel noise, where 1 is the full brightness range.
+    :param occlusion: side of an occluding square, as a fraction of the image side.
+    :param blur: standard deviation of the blur, in pixels.
+    :param shift: maximum shift in each direction, in pixels.
     """
 
     noise: float
@@ -29,14 +29,14 @@ class View:
     shift: int
 
     def describe(self) -> str:
-        """Return it in words."""
+        """Return a human-readable description."""
         return (
             f'noise {self.noise:.2f}, occlusion {self.occlusion:.0%}, '
             f'blur {self.blur:.1f} px, shift {self.shift} px'
         )
 
 
-# One for each robot in turn; none is good.
+# Assigned to robots round-robin; all are of poor quality.
 ROBOT_VIEWS = (
     View(noise=0.50, occlusion=0.20, blur=0.4, shift=1),
     View(noise=0.25, occlusion=0.48, blur=0.5, shift=1),
@@ -47,20 +47,20 @@ ROBOT_VIEWS = (
 
 
 def view_of(robot: int) -> View:
-    """Return the view of the n-th robot, from 0."""
+    """Return the view of the robot with the given zero-based index."""
     return ROBOT_VIEWS[robot % len(ROBOT_VIEWS)]
 
 
 def scene_of(sign: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return a sign of shape (8, 8), 0..1, in the camera's size and in a dark margin as wide."""
+    """Scale an (8, 8) sign, 0..1, to the camera size and add an equally wide dark margin."""
     return np.pad(np.clip(ndimage.zoom(sign, SIDE / 8, order=1), 0.0, 1.0), SIDE)
 
 
 def look(scene: NDArray[np.float64], view: View, random: np.random.Generator) -> Image:
     """
-    Take a picture of a sign.
+    Return a camera image of a sign.
 
-    :param scene: from `scene_of`.
+    :param scene: result of `scene_of`.
     :returns: shape (SIDE, SIDE), 0..255.
     """
     down, right = random.integers(-view.shift, view.shift, 2, endpoint=True)
@@ -77,7 +77,7 @@ def look(scene: NDArray[np.float64], view: View, random: np.random.Generator) ->
 
 
 def any_view(random: np.random.Generator) -> View:
-    """Return a view as some robot might have it, for training."""
+    """Return a random view, for training."""
     return View(
         noise=random.uniform(0.2, 0.5),
         occlusion=random.uniform(0.15, 0.5),

@@ -1,10 +1,10 @@
 """
-Streams of the event log on the disk of one robot.
+On-disk storage of one robot's event log streams.
 
-`stream.py` writes and `reading.py` reads the segments of `protocols/event_log`; `files.py` is the
-port below them, so that a test can take the power away in the middle of everything. `copies.py` has
-other robots hold the streams, too. `worker.py` is the thread in which a robot does all that.
+`stream.py` writes and `reading.py` reads the segments of `protocols/event_log`. `files.py`
+abstracts the file system, so that tests can simulate a power failure at any point. `copies.py`
+replicates streams to other robots. `worker.py` is the thread that runs all of this.
 
-Rules of this room: the standard library, `protocols` and `storage` only; a clock and a thread in
-`worker.py` alone; what was acknowledged is on the disk; whoever asks for what is gone is told so.
+Package rules: import only the standard library, `protocols` and `storage`; only `worker.py` uses a
+clock or a thread; acknowledged records are on disk; reads report missing records.
 """

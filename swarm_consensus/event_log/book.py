@@ -1,7 +1,7 @@
 """
-The streams on the disk of a robot: those that it writes, and copies of those that others write.
+The streams on a robot's disk: its own streams and copies of other robots' streams.
 
-Each is opened when it is first used.
+Each stream is opened on first use.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ from swarm_consensus.storage.folder import (
     validate_name,
 )
 
-# No stream has a name that begins so: in these folders are copies, by who writes them.
+# Prefix of the per-writer directories that hold copies; no stream name starts with it.
 COPIES = '@'
-# A stream name cannot begin with a dot. Release 0.2.0 used a name that a stream can have.
+# A stream name cannot start with a dot. Release 0.2.0 used a valid stream name.
 LOCK_FILE, OLD_LOCK_FILE = '.lock', 'lock'
 
 
 @value
 class Key:
     """
-    Names a stream in the whole swarm.
+    Swarm-wide identifier of a stream.
 
-    :param writer: the robot that writes it.
+    :param writer: the robot that writes the stream.
     """
 
     writer: str
@@ -46,9 +46,9 @@ class Key:
 
 def key_of(name: str, robot: str) -> Key:
     """
-    Return what a name means to a robot: a stream of its own, or a copy, as '@robot_1/orders'.
+    Parse the name of a robot's own stream or of a copy, such as '@robot_1/orders'.
 
-    The names are those of their folders.
+    The name is also the stream's directory.
     """
     if not name.startswith(COPIES):
         return Key(robot, name)
@@ -57,35 +57,35 @@ def key_of(name: str, robot: str) -> Key:
 
 
 def name_of(key: Key, robot: str) -> str:
-    """Return the name that a robot has for a stream."""
+    """Return the local name of a stream on a robot."""
     return key.stream if key.writer == robot else f'{COPIES}{key.writer}/{key.stream}'
 
 
 class Shelf(Protocol):
-    """Where the files of streams are. Each call may raise StreamError."""
+    """Storage location of stream files. Any call may raise StreamError."""
 
     def files(self, key: Key, make: bool) -> Files | None:
-        """Return the files of a stream; None: it has none, and none are to be made."""
+        """Return a stream's files, or None if it has none and `make` is false."""
 
     def copies(self) -> list[Key]:
-        """Return the streams of other robots that have files."""
+        """Return the keys of the stored copies of other robots' streams."""
 
     def remove(self, key: Key) -> None:
         """Remove the files of a stream."""
 
     def set_aside(self, key: Key) -> str:
-        """Have a stream begin anew; returns where its files are now."""
+        """Move a stream's files aside so that it restarts empty; return their new path."""
 
     def close(self) -> None:
-        """Let others have the files."""
+        """Release the files for other processes."""
 
 
 class Folders:
     """
-    Folders on the disk, for one process at a time.
+    Stream directories on disk, locked by one process at a time.
 
-    :param folder: of all streams; made when it is needed.
-    :param robot: whose it is.
+    :param folder: root directory of all streams; created on demand.
+    :param robot: the robot that owns the directory.
     """
 
     def __init__(self, folder: Path, robot: str) -> None:
@@ -113,14 +113,14 @@ class Folders:
         if key.writer == self._robot:
             return self._folder / key.stream
         try:
-            # They come from other robots.
+            # These names come from other robots, so validate them.
             writer, stream = validate_name('robot', key.writer), validate_name('stream', key.stream)
         except ValueError as error:
             raise StreamError(str(error)) from None
         return self._folder / f'{COPIES}{writer}' / stream
 
     def copies(self) -> list[Key]:
-        """Return the streams of other robots that have files."""
+        """Return the keys of the stored copies of other robots' streams."""
         return [
             Key(path.parent.name.removeprefix(COPIES), path.name)
             for path in sorted(self._folder.glob(f'{COPIES}*/*'))
@@ -137,7 +137,7 @@ class Folders:
             raise StreamError(f'{path} cannot be removed: {error.strerror}') from error
 
     def set_aside(self, key: Key) -> str:
-        """Have a stream begin anew; returns where its files are now."""
+        """Move a stream's files aside so that it restarts empty; return their new path."""
         path = self._path(key)
         aside = unused(path, ASIDE)
         try:
@@ -148,24 +148,24 @@ class Folders:
         return str(aside)
 
     def close(self) -> None:
-        """Let other processes have the folder."""
+        """Release the directory lock."""
         if self._lock is not None:
             self._lock.release()
             self._lock = None
 
 
-# Between the name of a stream and the number of a copy that was set aside.
+# Separator between the stream name and the number of a copy that was set aside.
 ASIDE = '@'
 
 
 class StreamBook:
     """
-    The streams that are open; one caller at a time.
+    The open streams; not thread-safe.
 
-    :param robot: who writes those that are its own.
-    :param settings: of each stream, by its name; copies of others have those of the same name.
-    :param profile: those of MCAP, by the names of the streams that have one.
-    :param warn: told what people should know.
+    :param robot: name of the local robot.
+    :param settings: settings by stream name; they also apply to copies with the same name.
+    :param profile: MCAP profile by stream name, for streams that have one.
+    :param warn: callback for warnings.
     """
 
     def __init__(
@@ -185,10 +185,10 @@ class StreamBook:
 
     def opened(self, key: Key, now_ns: int, make: bool = True) -> Stream | None:
         """
-        Return a stream.
+        Return a stream, opening it if necessary.
 
-        :param make: have it begin where it is not there yet; else that is None.
-        :raises StreamError: it cannot be opened.
+        :param make: whether to create a missing stream; otherwise None is returned.
+        :raises StreamError: the stream cannot be opened.
         """
         stream = self._streams.get(key)
         if stream is not None:
@@ -206,7 +206,7 @@ class StreamBook:
         return stream
 
     def is_usable(self, key: Key) -> bool:
-        """Return whether a stream can go on; else it is opened again when it is next used."""
+        """Return whether a stream is usable; a failed one is reopened on its next use."""
         stream = self._streams.get(key)
         if stream is None or not stream.failed:
             return True
@@ -217,16 +217,16 @@ class StreamBook:
         """
         Remove a stream.
 
-        :raises StreamError: its files are still there.
+        :raises StreamError: its files could not be removed.
         """
         self._let_go(key)
         self.shelf.remove(key)
 
     def set_aside(self, key: Key) -> str:
         """
-        Have a stream begin anew; returns where its files are now.
+        Move a stream's files aside so that it restarts empty; return their new path.
 
-        :raises StreamError: they cannot be renamed.
+        :raises StreamError: the files cannot be renamed.
         """
         self._let_go(key)
         return self.shelf.set_aside(key)
@@ -238,7 +238,7 @@ class StreamBook:
                 stream.close()
 
     def retain(self, now_ns: int, complain: Callable[[str, str], object]) -> None:
-        """Remove what has become too old; `complain` is told streams, and what is wrong."""
+        """Remove expired records; call `complain(stream, message)` on errors."""
         for key, stream in self._streams.items():
             try:
                 stream.retain(now_ns)
@@ -246,7 +246,7 @@ class StreamBook:
                 complain(key.stream, str(error))
 
     def close(self, complain: Callable[[str, str], object]) -> None:
-        """Close all streams; `complain` as in `retain`."""
+        """Close all streams; call `complain(stream, message)` on errors."""
         for key, stream in self._streams.items():
             try:
                 stream.close()

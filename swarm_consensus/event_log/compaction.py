@@ -1,4 +1,4 @@
-"""What a compacted stream keeps: of each key the newest record, and that only while it has data."""
+"""Stream compaction: keep only the newest record of each key, and only if it has data."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from swarm_consensus.protocols.event_log import chunks
 from swarm_consensus.protocols.event_log.records import Record
 
-# A record without data says that its key is gone. So long readers have to hear of it.
+# A record without data is a tombstone. It is kept this long so that readers see it.
 REMOVED_NS = 24 * 3600 * 1_000_000_000
-# Whoever reads one record reads its chunk.
+# Chunk size; reading one record reads its entire chunk.
 _CHUNK_BYTES = 1 << 18
 
 
@@ -19,7 +19,7 @@ def newest_of(records: Iterable[Record]) -> dict[str, int]:
 
 
 def kept(records: Iterable[Record], newest: dict[str, int], now_ns: int) -> Iterator[Record]:
-    """Yield the records that stay."""
+    """Yield the records that survive compaction."""
     for record in records:
         if newest.get(record.key) != record.offset:
             continue
@@ -29,9 +29,9 @@ def kept(records: Iterable[Record], newest: dict[str, int], now_ns: int) -> Iter
 
 def compacted_chunks(records: Sequence[Record], at: int, epoch: int) -> Iterator[bytes]:
     """
-    Yield records as the chunks of a file.
+    Encode records as file chunks.
 
-    :param at: place in the file of the first chunk.
+    :param at: file position of the first chunk.
     """
     new = list(dict.fromkeys([each.channel for each in records]))
     numbers = {channel: place + 1 for place, channel in enumerate(new)}

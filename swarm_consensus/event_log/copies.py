@@ -1,13 +1,13 @@
 """
-Copies: what a robot does so that several robots hold each stream.
+Replication of streams to other robots.
 
-The robot that writes a stream and the others that are to hold it (`protocols/event_log/holders.py`)
-tell each other how far they are. Who lacks records fetches them from a robot that has them, at best
-the writer, and writes them to its disk; its next request says so. The writer sends new records at
-once to all that have the ones before.
+The writer of a stream and its holders (`protocols/event_log/holders.py`) exchange their offsets. A
+robot that lacks records fetches them, preferably from the writer, and persists them; its next
+request acknowledges them. The writer immediately sends new records to all holders that are up to
+date.
 
-Offsets are given once. So ahead of its first record a robot asks the others what they have of its
-streams, and fetches what its own disk has lost.
+Offsets are never reused. Before writing its first record, a robot therefore asks its peers what
+they hold of its streams and fetches any records that its own disk has lost.
 """
 
 from __future__ import annotations
@@ -34,27 +34,27 @@ from swarm_consensus.protocols.event_log.messages import (
 )
 
 SECOND = 1_000_000_000
-# How long lost records may take to come back, and how long nothing may come.
+# Total timeout for restoring lost records, and timeout without any progress.
 RESTORE_NS = 60 * SECOND
 PATIENCE_NS = 10 * SECOND
-# What somebody lacks is told again, ever more seldom; else all is told now and then.
+# Holdings are announced with backoff while a peer lacks records, and periodically otherwise.
 TELL_NS, TELL_NS_MAX, CALM_NS = SECOND // 5, 5 * SECOND, 30 * SECOND
-# After a disk has refused a copy.
+# Retry delay after writing a copy to disk failed.
 PAUSE_NS = 2 * SECOND
-# Streams of other robots that one robot takes.
+# Maximum number of other robots' streams that one robot stores.
 COPIES_MAX = 1_000
 
 
 class Copies:
     """
-    The copies of one robot; one caller at a time.
+    Stream replication on one robot; not thread-safe.
 
-    :param copies: how many robots are to hold each stream of this robot, by its name.
-    :param floor: an offset that no record of an earlier boot can have.
-    :param wall_ns: returns the time since 1970.
-    :param complain: told streams, and what is wrong with them.
-    :ivar due_ns: when `tick` is to be called.
-    :ivar sent: what is to leave.
+    :param copies: replication factor of each of this robot's streams, by name.
+    :param floor: an offset above all records of earlier boots.
+    :param wall_ns: returns the Unix time in nanoseconds.
+    :param complain: error callback that takes a stream name and a message.
+    :ivar due_ns: time of the next `tick` call.
+    :ivar sent: outgoing messages.
     """
 
     def __init__(
@@ -87,20 +87,20 @@ class Copies:
                 key = Key(self._robot, stream)
                 self._partitions[key] = Partition(key, count)
 
-    # -- what others want to know -----------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     def is_open(self, stream: str) -> bool:
-        """Return whether records of this robot may be written."""
+        """Return whether this robot may write to one of its streams."""
         found = self._partitions.get(Key(self._robot, stream))
         return found is None or found.is_open
 
     def count(self, stream: str, end: int) -> int:
-        """Return how many robots have a stream of this robot on their disks, up to an offset."""
+        """Return how many robots have persisted a local stream up to an offset."""
         found = self._partitions.get(Key(self._robot, stream))
         return 1 if found is None else 1 + sum(acked >= end for acked in found.acked.values())
 
     def holders(self, key: Key) -> tuple[str, ...]:
-        """Return who is to hold a stream, as far as it is known here."""
+        """Return the robots assigned to hold a stream, as far as this robot knows."""
         found = self._partitions.get(key)
         return () if found is None else self._chosen(found)
 
@@ -119,7 +119,7 @@ class Copies:
 
     @contextmanager
     def _minding(self, partition: Partition, now_ns: int) -> Iterator[None]:
-        """Say what is wrong with a disk, and try again later."""
+        """Report disk errors and schedule a retry."""
         try:
             yield
         except StreamError as error:
@@ -128,10 +128,10 @@ class Copies:
             partition.incoming = None
             partition.pause_ns = now_ns + PAUSE_NS
 
-    # -- what happens -----------------------------------------------------------------------------
+    # -- events ------------------------------------------------------------------------------------
 
     def see(self, view: SwarmView, now_ns: int) -> None:
-        """Take note of who is there."""
+        """Update the view of the swarm."""
         gone = set(self._view.heard).difference(view.heard)
         for partition in self._partitions.values():
             for robot in gone:
@@ -144,7 +144,7 @@ class Copies:
         self._tell_soon(now_ns, 0)
 
     def wrote(self, stream: str, now_ns: int) -> None:
-        """Send on what this robot has written."""
+        """Forward newly written records to the waiting holders."""
         partition = self._partitions.get(Key(self._robot, stream))
         if partition is None:
             return
@@ -157,7 +157,7 @@ class Copies:
         self._tell_soon(now_ns, TELL_NS)
 
     def receive(self, sender: str, message: StreamMessage, now_ns: int) -> None:
-        """Take in what another robot says."""
+        """Handle a message from another robot."""
         if isinstance(message, StreamHoldings):
             self._on_holdings(sender, message, now_ns)
             return
@@ -171,7 +171,7 @@ class Copies:
                 self._on_piece(partition, sender, message, now_ns)
 
     def tick(self, now_ns: int) -> None:
-        """Do what is due."""
+        """Run the work that is due."""
         closed = self._take_stock(now_ns)
         for partition in tuple(self._partitions.values()):
             with self._minding(partition, now_ns):
@@ -196,7 +196,7 @@ class Copies:
             partition.pause_ns = 0
             self._go_on(partition, now_ns, ack=True)
 
-    # -- who has what -----------------------------------------------------------------------------
+    # -- announcing holdings -----------------------------------------------------------------------
 
     def _tell_soon(self, now_ns: int, within_ns: int) -> None:
         self._pause_ns = TELL_NS
@@ -204,7 +204,7 @@ class Copies:
         self.due_ns = min(self.due_ns, self._tell_ns)
 
     def _tell(self, now_ns: int) -> None:
-        """Tell all others what is here."""
+        """Broadcast this robot's holdings."""
         self._drop_unneeded(now_ns)
         found = self._holdings(self._partitions.values(), now_ns)
         for at in range(0, len(found), HOLDINGS_MAX // 4):
@@ -217,7 +217,7 @@ class Copies:
             self._tell_ns = now_ns + CALM_NS
 
     def _is_missed(self, partition: Partition) -> bool:
-        """Return whether a robot that is there lacks records that this one has written."""
+        """Return whether a reachable holder lacks records that this robot has written."""
         if not (self._is_own(partition) and partition.is_open):
             return False
         there = set(self._chosen(partition)).intersection(self._view.heard)
@@ -254,7 +254,7 @@ class Copies:
             self.due_ns = now_ns
 
     def _partition_of(self, holding: Holding) -> Partition | None:
-        """Return a stream that another robot has; None: this one has nothing to do with it."""
+        """Return the partition for a peer's holding, or None if this robot is not a holder."""
         key = Key(holding.writer, holding.stream)
         found = self._partitions.get(key)
         if found is None and key.writer != self._robot and len(self._partitions) < COPIES_MAX:
@@ -264,7 +264,7 @@ class Copies:
         return found
 
     def _drop_unneeded(self, now_ns: int) -> None:
-        """Remove copies that other robots are to hold by now, and do."""
+        """Remove copies that were reassigned, once the new holders have caught up."""
         for key, partition in tuple(self._partitions.items()):
             chosen = self._chosen(partition)
             if self._is_own(partition) or not chosen or self._robot in chosen:
@@ -288,9 +288,9 @@ class Copies:
 
     def _go_on(self, partition: Partition, now_ns: int, ack: bool) -> None:
         """
-        Fetch what is missing here.
+        Fetch missing records.
 
-        :param ack: where nothing is, tell the writer, so that it sends what comes.
+        :param ack: if nothing is missing, notify the writer so that it sends new records.
         """
         if partition.incoming is not None or now_ns < partition.pause_ns:
             return
@@ -313,8 +313,8 @@ class Copies:
             self._request(partition, source)
 
     def _source(self, partition: Partition, end: int) -> str:
-        """Return the robot from which to fetch what follows an offset; '': nobody has it."""
-        # At best one that lacks nothing behind the offset, and the writer of these.
+        """Return the robot to fetch records from after an offset, or '' if none has them."""
+        # Prefer a robot with no gap after the offset, then prefer the writer.
         found = [
             (max(0, held.start - end), robot != partition.key.writer, -held.end, robot)
             for robot, held in partition.known.items()
@@ -362,14 +362,14 @@ class Copies:
         self._go_on(partition, now_ns, ack=True)
 
     def _differ(self, partition: Partition, sender: str, piece: StreamPiece, now_ns: int) -> None:
-        """Take note that another robot has another record where this one has its last."""
+        """Handle a peer whose record differs from this robot's last record."""
         stream = self._stream(partition)
         partition.incoming = None
         partition.known.pop(sender, None)
         if stream is None or piece.offset != stream.end:
             return
         if self._is_own(partition):
-            # This robot has gone on from an older copy of its disk; what it writes counts.
+            # This robot continued from an older disk image; its own records take precedence.
             partition.is_written = True
             self._open(partition)
         elif sender == partition.key.writer:
@@ -390,7 +390,7 @@ class Copies:
         if offset > stream.end and not own:
             return
         if offset > stream.end and not partition.is_written:
-            # The disk of this robot has lost the end, and nobody had said so in time.
+            # This robot's disk lost the end of the stream, and no peer reported that in time.
             partition.is_open = False
             held = Holding(key.writer, key.stream, partition.copies, 0, offset)
             partition.known[sender] = held
@@ -410,7 +410,7 @@ class Copies:
         robots: tuple[str, ...],
         missing: tuple[int, ...] = (),
     ) -> None:
-        """Send what follows an offset, now or once it is there."""
+        """Send the records from an offset, now or as soon as they are written."""
         stream = self._stream(partition)
         cut = None
         if stream is not None and offset < stream.end:
@@ -424,13 +424,13 @@ class Copies:
             if not missing or piece.number in missing:
                 self._send(robots, piece)
 
-    # -- ahead of the first record ----------------------------------------------------------------
+    # -- before the first record -------------------------------------------------------------------
 
     def _take_stock(self, now_ns: int) -> bool:
         """
-        Open the streams of this robot, once it is known which offsets others have.
+        Open this robot's streams once the peers' offsets are known.
 
-        :returns: whether some were not open yet.
+        :returns: whether any stream was still closed.
         """
         closed = [
             each for each in self._partitions.values() if self._is_own(each) and not each.is_open
@@ -458,14 +458,14 @@ class Copies:
         return bool(closed)
 
     def _restore(self, partition: Partition, now_ns: int) -> None:
-        """Fetch what others have of a stream of this robot and its own disk has lost."""
+        """Start restoring records that this robot's disk has lost from its peers."""
         partition.target = max([held.end for held in partition.known.values()], default=0)
         partition.restore_until_ns = now_ns + RESTORE_NS
         partition.patience_ns = now_ns + PATIENCE_NS
         self.due_ns = now_ns
 
     def _open(self, partition: Partition) -> None:
-        """Let records be written, with offsets that no other robot has."""
+        """Enable writing, starting at an offset that no other robot holds."""
         stream = self._stream(partition, make=True)
         assert stream is not None
         partition.incoming = None

@@ -1,4 +1,4 @@
-"""The folder of a stream, as a port: few calls, each with what is certain when it has returned."""
+"""File system interface of a stream, with explicit durability guarantees."""
 
 from __future__ import annotations
 
@@ -9,15 +9,15 @@ from typing import Protocol
 
 from swarm_consensus.storage.folder import sync_folder
 
-# Of a file that is not there yet under its own name.
+# Suffix of a temporary file before it is renamed.
 UNFINISHED = '.new'
 
 
 class Files(Protocol):
     """
-    Files of one stream; one caller at a time. Each call may raise OSError.
+    Files of one stream; not thread-safe. Any call may raise OSError.
 
-    Only what `create` and `remove` did, and what `sync` was called for, outlives a power failure.
+    Only the effects of `create` and `remove`, and synced writes, survive a power failure.
     """
 
     def names(self) -> list[str]:
@@ -27,34 +27,34 @@ class Files(Protocol):
         """Return the size of a file in bytes."""
 
     def read(self, name: str, at: int = 0, size: int = -1) -> bytes:
-        """Return what stands from a place on; all of it where no size is given."""
+        """Read `size` bytes from position `at`; by default, read to the end."""
 
     def create(self, name: str, data: bytes) -> None:
-        """Make a file, or put another one into its place: wholly or not at all, and durably."""
+        """Create or replace a file atomically and durably."""
 
     def write(self, name: str, at: int, data: bytes) -> None:
-        """Write over a file from a place on, and have it end with that."""
+        """Write data at a position and truncate the file after it."""
 
     def sync(self, name: str) -> None:
-        """Have the disk take what was written to a file."""
+        """Flush a file's writes to disk."""
 
     def remove(self, name: str) -> None:
         """Remove a file, durably."""
 
     def close(self) -> None:
-        """Let go of open files."""
+        """Close any open files."""
 
 
 class Folder:
     """
-    A folder on the disk.
+    A stream directory on disk.
 
-    :param path: a folder that is there.
+    :param path: an existing directory.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        # The one that is written to: each write opens no file.
+        # The file being written stays open between writes.
         self._name = ''
         self._descriptor = -1
 
@@ -67,7 +67,7 @@ class Folder:
         return (self.path / name).stat().st_size
 
     def read(self, name: str, at: int = 0, size: int = -1) -> bytes:
-        """Return what stands from a place on."""
+        """Read bytes from position `at`."""
         with open(self.path / name, 'rb', buffering=0) as file:
             if size < 0:
                 size = max(0, os.fstat(file.fileno()).st_size - at)
@@ -78,7 +78,7 @@ class Folder:
             return parts[0] if len(parts) == 1 else b''.join(parts)
 
     def create(self, name: str, data: bytes) -> None:
-        """Make a file under another name, and then give it its own."""
+        """Write a temporary file and rename it."""
         unfinished = self.path / (name + UNFINISHED)
         try:
             with open(unfinished, 'wb', buffering=0) as file:
@@ -94,14 +94,14 @@ class Folder:
         sync_folder(self.path)
 
     def write(self, name: str, at: int, data: bytes) -> None:
-        """Write over a file from a place on."""
+        """Overwrite a file from position `at`."""
         descriptor = self._open(name)
         if os.fstat(descriptor).st_size > at + len(data):
             os.ftruncate(descriptor, at)
         _write(descriptor, data, at)
 
     def sync(self, name: str) -> None:
-        """Have the disk take what was written to a file."""
+        """Flush a file's writes to disk."""
         os.fdatasync(self._open(name))
 
     def remove(self, name: str) -> None:
@@ -112,7 +112,7 @@ class Folder:
         sync_folder(self.path)
 
     def close(self) -> None:
-        """Close the file that was written to last."""
+        """Close the most recently written file."""
         if self._descriptor >= 0:
             os.close(self._descriptor)
         self._name, self._descriptor = '', -1

@@ -1,4 +1,4 @@
-"""A file of records beside the streams, for Foxglove, `ros2 bag` and whoever reads MCAP."""
+"""Export of records to a standalone file for Foxglove, `ros2 bag` and other MCAP readers."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ EPOCH = 1
 
 class McapFile:
     """
-    A new file; nothing that is there is written over.
+    Writer for a new MCAP file; it never overwrites an existing one.
 
-    :param stream: name of the stream, for people.
-    :param profile: that of MCAP; 'ros2' where all records are ROS messages.
-    :raises OSError: it cannot be made.
-    :ivar count: how many records are in it.
+    :param stream: stream name, for display only.
+    :param profile: MCAP profile; 'ros2' if all records are ROS messages.
+    :raises OSError: the file cannot be created.
+    :ivar count: number of records written.
     """
 
     def __init__(self, path: Path, stream: str, profile: str) -> None:
@@ -35,9 +35,9 @@ class McapFile:
 
     def write(self, records: Sequence[Record]) -> None:
         """
-        Write records, in the order of their offsets.
+        Write records in offset order.
 
-        :raises OSError: no room.
+        :raises OSError: the disk is full.
         """
         if not records:
             return
@@ -57,7 +57,7 @@ class McapFile:
         """
         Write the index.
 
-        :raises OSError: no room.
+        :raises OSError: the disk is full.
         """
         with self._file:
             self._file.flush()

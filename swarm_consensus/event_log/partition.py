@@ -1,4 +1,4 @@
-"""What one robot knows of a stream that several hold."""
+"""One robot's replication state for a stream."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ NEVER = 1 << 62
 
 class Partition:
     """
-    A stream that several robots hold, as seen here.
+    Local state of a replicated stream.
 
-    :ivar known: what others have said that they hold.
-    :ivar acked: up to which offset others have on their disks what is here.
-    :ivar waiting: who waits for new records, and from which offset on.
-    :ivar mark: end of the last batch that was written here, and checksum of its last record.
-    :ivar is_open: for a stream of this robot: records may be written.
-    :ivar is_written: some were, in this boot.
-    :ivar target: up to where others had the stream when this robot began; -1: not known yet.
-    :ivar restore_until_ns: when what has not come back counts as lost here, and `patience_ns`
-        likewise where nothing comes at all.
-    :ivar may_be_lost: not all have answered that may hold records of an earlier disk.
+    :ivar known: holdings that peers have reported.
+    :ivar acked: offset up to which each peer has persisted this robot's records.
+    :ivar waiting: peers waiting for new records, with their start offsets.
+    :ivar mark: end offset of the last locally written batch, and checksum of its last record.
+    :ivar is_open: whether records may be written; only for this robot's own streams.
+    :ivar is_written: whether records were written during this boot.
+    :ivar target: highest end offset among the peers at startup; -1 if not yet known.
+    :ivar restore_until_ns: deadline for restoring lost records; `patience_ns` is the deadline
+        without any progress.
+    :ivar may_be_lost: whether a peer that may hold records from an earlier disk has not responded.
     """
 
     def __init__(self, key: Key, copies: int) -> None:
@@ -44,7 +44,7 @@ class Partition:
 
     def checksum_before(self, stream: Stream, offset: int) -> int:
         """
-        Return the checksum of the record before an offset; 0: it is not here.
+        Return the checksum of the record before an offset, or 0 if it is not stored.
 
         :raises StreamError: a file cannot be read now.
         """

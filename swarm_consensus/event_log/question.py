@@ -1,7 +1,7 @@
 """
-What a robot asks the others ahead of its first record: what they have of its streams.
+Startup query that asks the peers what they hold of this robot's streams.
 
-Its disk may be new, or an older copy, and no offset may be given twice.
+The disk may be new or restored from an older image, and offsets must never be reused.
 """
 
 from __future__ import annotations
@@ -10,18 +10,18 @@ from swarm_consensus.event_log.partition import NEVER
 from swarm_consensus.protocols.event_log.holders import SwarmView
 
 SECOND = 1_000_000_000
-# How long the others have to answer, and how long a robot waits for a leader.
+# Timeout for the peers' responses, and for finding a leader.
 ANSWER_NS = 5 * SECOND
 ASK_NS = SECOND // 4
-# A swarm in which a leader is heard has told by then that it uses copies.
+# After this long with a leader, a swarm that uses copies will have announced it.
 SETTLED_NS = 4 * SECOND
 
 
 class Question:
     """
-    The question of one boot.
+    The startup query of one boot.
 
-    :param number: by which its answers are known.
+    :param number: ID that matches responses to this query.
     """
 
     def __init__(self, number: int, now_ns: int) -> None:
@@ -33,18 +33,18 @@ class Question:
         self._answered: set[str] = set()
 
     def see(self, view: SwarmView, now_ns: int) -> None:
-        """Take note of who is there."""
+        """Update the view of the swarm."""
         if not view.has_quorum:
             self._quorum_ns = NEVER
         elif self._quorum_ns == NEVER:
             self._quorum_ns = now_ns
 
     def answered(self, robot: str) -> None:
-        """Take note of an answer."""
+        """Record a robot's response."""
         self._answered.add(robot)
 
     def is_due(self, view: SwarmView, now_ns: int) -> bool:
-        """Return whether to ask, once or again; it is done then."""
+        """Return whether to send or resend the query now, and if so restart the timer."""
         if not view.shared or now_ns < self._ask_ns:
             return False
         self._ask_ns = now_ns + ASK_NS
@@ -52,14 +52,14 @@ class Question:
 
     def verdict(self, view: SwarmView, holders: set[str], now_ns: int) -> bool | None:
         """
-        Return whether it is certain what others have; None: it is too early to say.
+        Return whether the peers' holdings are certain, or None if it is too early.
 
-        :param holders: other robots that are to hold the streams.
+        :param holders: other robots assigned to hold the streams.
         """
         if not view.members:
             return None
         if not view.shared:
-            # Nobody holds copies in a swarm that does not use them.
+            # If the swarm does not use copies, no peer holds any.
             if now_ns - self._quorum_ns >= SETTLED_NS:
                 return True
             late = not view.has_quorum and now_ns - self._begun_ns >= ANSWER_NS

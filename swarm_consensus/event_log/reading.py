@@ -1,7 +1,7 @@
 """
-Reading a stream: from an offset or a time, and past all that is gone, which is said.
+Reading a stream from an offset or a time, skipping and reporting missing records.
 
-A file is looked through once, with all checksums, when something is first read from it.
+Each file is scanned and its checksums are verified on the first read.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from swarm_consensus.protocols.event_log.producers import Run
 from swarm_consensus.protocols.event_log.records import Missing, Page, Reason, Record
 from swarm_consensus.protocols.event_log.segments import Contents, FormatError, Gap, Origin
 
-# Most origins are much smaller; with long names of many producers all of the file is read.
+# Most origins are much smaller; with many long producer names, the whole file is read.
 _ORIGIN_BYTES = 1 << 17
 _CONTENTS_MAX = 8
-# What a disk says of a file that it no longer has, or cannot read.
+# Error codes of a missing or unreadable file.
 _LOST = (errno.ENOENT, errno.EIO, errno.EUCLEAN)
 _NOTHING_KNOWN = Origin(0, 0)
 
@@ -31,8 +31,8 @@ class Segment:
     """
     One file of a stream.
 
-    :ivar first: offset at which it begins.
-    :ivar size: in bytes.
+    :ivar first: first offset of the segment.
+    :ivar size: file size in bytes.
     """
 
     __slots__ = ('first', 'name', 'origin', 'size')
@@ -46,9 +46,9 @@ class Segment:
 
 class StreamReader:
     """
-    A stream as it is on the disk; one caller at a time.
+    Reader for a stream on disk; not thread-safe.
 
-    :raises StreamError: the folder cannot be read.
+    :raises StreamError: the directory cannot be read.
     """
 
     def __init__(self, files: Files) -> None:
@@ -64,7 +64,7 @@ class StreamReader:
         self._leftover = self._without_leftovers()
 
     def _without_leftovers(self) -> list[Segment]:
-        """Leave out segments whose records a compacted one before them has, and return them."""
+        """Drop and return the segments that an earlier compacted segment supersedes."""
         kept: list[Segment] = []
         left = []
         for segment in self._segments:
@@ -77,7 +77,7 @@ class StreamReader:
 
     @property
     def start(self) -> int:
-        """Return the offset of the oldest record that is kept."""
+        """Return the offset of the oldest retained record."""
         return self._segments[0].first if self._segments else 0
 
     @property
@@ -94,17 +94,17 @@ class StreamReader:
 
     @property
     def newest_ns(self) -> int:
-        """Return the newest time of any record; 0: there is none."""
+        """Return the newest record timestamp, or 0 if there are no records."""
         return max([self._newest(place) for place in range(len(self._segments))], default=0)
 
     # -- reading ----------------------------------------------------------------------------------
 
     def read(self, offset: int, count_max: int = 1_000, bytes_max: int = 1 << 20) -> Page:
         """
-        Return records from an offset on; none where it is the end of the stream.
+        Return records starting at an offset; the page is empty at the end of the stream.
 
-        :param count_max: most records, at least 1.
-        :param bytes_max: the page ends with the record that reaches so many bytes of data.
+        :param count_max: maximum number of records, at least 1.
+        :param bytes_max: the page ends with the record that reaches this many data bytes.
         :raises NoSuchOffsetError: no record has ever had the offset.
         :raises StreamError: a file cannot be read now.
         """
@@ -136,9 +136,9 @@ class StreamReader:
 
     def ends_in_damage(self) -> bool:
         """
-        Return whether the index of the last file counts records behind `end`.
+        Return whether the last file's index counts records beyond `end`.
 
-        :raises StreamError: it cannot be read now.
+        :raises StreamError: the file cannot be read now.
         """
         return any(
             last.first + segments.count_of(self._read(last)) > self.end
@@ -147,7 +147,7 @@ class StreamReader:
 
     def find(self, time_ns: int) -> int:
         """
-        Return the offset of the first record that was written at a time or later; else the end.
+        Return the offset of the first record written at or after a time, or else `end`.
 
         :raises StreamError: a file cannot be read now.
         """
@@ -161,11 +161,11 @@ class StreamReader:
                     return record.offset
         return self.end
 
-    # -- for other robots -------------------------------------------------------------------------
+    # -- replication -------------------------------------------------------------------------------
 
     def checksum_before(self, offset: int) -> int:
         """
-        Return the checksum of the record before an offset; 0: it is not here.
+        Return the checksum of the record before an offset, or 0 if it is not stored.
 
         :raises StreamError: a file cannot be read now.
         """
@@ -176,9 +176,9 @@ class StreamReader:
 
     def batch(self, offset: int, bytes_max: int) -> Batch | None:
         """
-        Return whole writes from an offset on; None: nothing is left there.
+        Return complete writes starting at an offset, or None if there are none.
 
-        :param bytes_max: it ends with the write that reaches so many bytes.
+        :param bytes_max: the batch ends with the write that reaches this many bytes.
         :raises StreamError: a file cannot be read now.
         """
         first = max(offset, self.start)
@@ -219,17 +219,17 @@ class StreamReader:
             before = () if origin is None else origin[0].runs
         return Batch(first, end, tuple(records), tuple(runs), before)
 
-    # -- places -----------------------------------------------------------------------------------
+    # -- positions ---------------------------------------------------------------------------------
 
     def _place_of(self, offset: int) -> int:
         return bisect_right(self._segments, offset, key=lambda segment: segment.first) - 1
 
     def _behind(self, place: int) -> int:
-        """Return the offset behind a segment."""
+        """Return the end offset of a segment."""
         return self.end if place + 1 == len(self._segments) else self._segments[place + 1].first
 
     def _next_records(self, segment: Segment, offset: int) -> list[Record]:
-        """Return what the first chunk has that has anything from an offset on."""
+        """Return the records at or after an offset from the first chunk that has any."""
         contents = self._contents_of(segment)
         chunk = max(0, bisect_right(contents.first, offset) - 1)
         found = self._records(segment, contents, chunk, offset)
@@ -248,20 +248,20 @@ class StreamReader:
         end = contents.at[chunk + 1] if chunk + 1 < len(contents.at) else contents.end
         data = self._read(segment, at, end - at)
         if chunks.chunk_at(data, 0, at) is None:
-            # It was whole when the file was looked through.
+            # The chunk was intact when the file was scanned.
             self._contents.pop(segment.name, None)
             raise StreamError(f'{segment.name}: has changed on the disk at byte {at:,}; read again')
         return data
 
     def _miss(self, missing: list[Missing], place: int, first: int, end: int) -> None:
-        """Note that records are gone, and why; of compaction once for a page."""
+        """Record a range of missing records and the reason; merge compacted ranges."""
         segment = self._segments[place]
         contents = self._contents_of(segment)
         gaps = [*contents.gaps]
         if not contents.closed and place + 1 < len(self._segments):
             gaps.append(Gap(contents.next, self._behind(place)))
         damaged = any(gap.first < end and first < gap.end for gap in gaps)
-        # A chunk that is whole has all that was there when it was written.
+        # An intact chunk still has every record that it was written with.
         if damaged or (end > contents.next and not self._origin(segment).end):
             missing.append(Missing(Reason.DAMAGED, first, end, end - first))
             return
@@ -278,7 +278,7 @@ class StreamReader:
         for chunk in range(len(contents.at)):
             yield from self._records(self._segments[place], contents, chunk, 0)
 
-    # -- what is known of the files ---------------------------------------------------------------
+    # -- file metadata -----------------------------------------------------------------------------
 
     def _read(self, segment: Segment, at: int = 0, size: int = -1) -> bytes:
         try:
@@ -289,7 +289,7 @@ class StreamReader:
             raise StreamError(f'{segment.name}: cannot be read: {error.strerror}') from error
 
     def _origin(self, segment: Segment) -> Origin:
-        """Return what a segment knows of those before it, without the producers."""
+        """Return a segment's summary of its predecessors, without the producers."""
         if segment.origin is None:
             try:
                 found = segments.read_origin(self._read(segment, 0, _ORIGIN_BYTES))
@@ -302,7 +302,7 @@ class StreamReader:
         return segment.origin
 
     def _newest(self, place: int) -> int:
-        """Return the newest time in a segment."""
+        """Return the newest timestamp in a segment."""
         if place + 1 < len(self._segments):
             known = self._origin(self._segments[place + 1]).latest_ns
             if known:
@@ -310,7 +310,7 @@ class StreamReader:
         return self._contents_of(self._segments[place]).newest_ns
 
     def _contents_of(self, segment: Segment) -> Contents:
-        """Return what stands where in a segment."""
+        """Return the table of contents of a segment."""
         found = self._contents.get(segment.name)
         if found is None:
             compacted = bool(self._origin(segment).end)

@@ -1,8 +1,8 @@
 """
 A stream that this robot writes.
 
-An append is one chunk, one write and one sync, for all that wait to be written. When it returns,
-the disk has it. A crash leaves all that had returned, and of the last append all or nothing.
+All pending appends are batched into one chunk, one write and one sync, and are durable on return. A
+crash preserves every completed append; the one in progress is kept entirely or not at all.
 """
 
 from __future__ import annotations
@@ -29,20 +29,20 @@ from swarm_consensus.protocols.event_log.records import (
 from swarm_consensus.protocols.event_log.segments import Contents, Origin
 
 _FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
-# Numbers of channels have 16 bits.
+# Channel IDs have 16 bits.
 _CHANNELS_MAX = 60_000
 
 
 class Stream(StreamReader):
     """
-    A stream on the disk; one caller at a time.
+    A writable stream on disk; not thread-safe.
 
-    :param name: for people who look into the files.
-    :param profile: of its MCAP files; 'ros2' where all records are ROS messages.
-    :raises StreamFullError: there is no room to begin.
-    :raises StreamError: it cannot be used; says why.
-    :ivar notices: what was found wrong when it was opened.
-    :ivar failed: why nothing can be written until it is opened again; '': it can.
+    :param name: stream name, stored in the files for display.
+    :param profile: MCAP profile; 'ros2' if all records are ROS messages.
+    :raises StreamFullError: the disk is full.
+    :raises StreamError: the stream is unusable; the message says why.
+    :ivar notices: problems found while opening the stream.
+    :ivar failed: why writes fail until the stream is reopened; '' if it is writable.
     """
 
     def __init__(
@@ -54,9 +54,9 @@ class Stream(StreamReader):
         self.settings = settings
         self.notices: list[str] = []
         self.failed = ''
-        # The last segment gets no more records.
+        # True if the last segment accepts no more records.
         self._is_over = False
-        # Offset behind all that was ever acknowledged, where the disk has lost the last of it.
+        # End of all acknowledged records, used if the disk has lost the last of them.
         self._end = 0
         self._epoch = 1
         self._producers = Producers()
@@ -74,13 +74,13 @@ class Stream(StreamReader):
 
     @property
     def start(self) -> int:
-        """Return the offset of the oldest record that is kept."""
+        """Return the offset of the oldest retained record."""
         return super().start if self._segments else self._end
 
     # -- opening ----------------------------------------------------------------------------------
 
     def _clean_up(self) -> None:
-        """Remove what a crash has left."""
+        """Remove files left over from a crash."""
         for segment in self._leftover:
             self._files.remove(segment.name)
         for name in self._files.names():
@@ -88,13 +88,13 @@ class Stream(StreamReader):
                 self._files.remove(name)
 
     def _recover(self) -> None:
-        """Find out how far the stream goes, and who has written last."""
+        """Recover the end offset and the producer state."""
         last = self._segments[-1]
         data = self._files.read(last.name)
         contents = self._contents_of(last)
         counted = segments.count_of(data)
         if counted >= 0 and last.first + counted > contents.next:
-            # It was closed in order, so this is no write that was cut off.
+            # The file was closed cleanly, so this is not a torn write.
             self._end = last.first + counted
             self._is_over = True
         elif contents.gaps or segments.read_origin(data) is None:
@@ -118,7 +118,7 @@ class Stream(StreamReader):
         self._recall()
 
     def _recall(self) -> None:
-        """Find out what each producer has written last."""
+        """Recover the last write of each producer."""
         begin = len(self._segments) - 1
         data = [self._files.read(self._segments[-1].name)]
         while segments.read_origin(data[0]) is None and begin > 0:
@@ -135,13 +135,13 @@ class Stream(StreamReader):
 
     def append(self, appends: Sequence[Append], now_ns: int) -> list[Appended]:
         """
-        Write records, all or none, and say where each append is; they are durable then.
+        Write records atomically and durably, and return the offset of each append.
 
-        :param now_ns: since 1970.
-        :raises RefusedError: one of them is none that this stream takes; see `refusal_reason`.
-        :raises StreamFullError: no room; nothing was written.
-        :raises StreamError: the disk failed. The stream must be opened again, and the append
-            repeated: with a producer it counts once, whatever became of it.
+        :param now_ns: Unix time in nanoseconds.
+        :raises RefusedError: the stream does not accept one of the appends; see `refusal_reason`.
+        :raises StreamFullError: the disk is full; nothing was written.
+        :raises StreamError: the disk failed. Reopen the stream and retry; an append with a producer
+            is deduplicated.
         """
         if self.failed:
             raise StreamError(self.failed)
@@ -180,11 +180,11 @@ class Stream(StreamReader):
 
     def copy(self, batch: Batch, now_ns: int) -> None:
         """
-        Write what another robot has of the stream, with the same offsets; it is durable then.
+        Durably write a batch from another robot, keeping its offsets.
 
-        :param batch: from the end of this stream on.
-        :raises StreamFullError: no room; nothing was written.
-        :raises StreamError: the disk failed. The stream must be opened again.
+        :param batch: records starting at or after the end of this stream.
+        :raises StreamFullError: the disk is full; nothing was written.
+        :raises StreamError: the disk failed; the stream must be reopened.
         """
         if self.failed:
             raise StreamError(self.failed)
@@ -197,9 +197,9 @@ class Stream(StreamReader):
 
     def skip(self, offset: int) -> None:
         """
-        Never give an offset below this one again; the next record begins a new file.
+        Skip all offsets below this one; the next record starts a new file.
 
-        :raises StreamFullError: no room to end the last one.
+        :raises StreamFullError: there is no space to finish the last file.
         :raises StreamError: the disk failed.
         """
         if offset <= self.end:
@@ -220,7 +220,7 @@ class Stream(StreamReader):
         contents = self._contents_of(active)
         numbers = {channel: number for number, channel in contents.channels.items()}
         new = [each for each in dict.fromkeys([x.channel for x in records]) if each not in numbers]
-        # Not the count: after a rollback and an update, a channel can have two numbers.
+        # Do not use the count: after a rollback and an update, a channel can have two IDs.
         unused = max(contents.channels, default=0) + 1
         numbers.update({channel: unused + place for place, channel in enumerate(new)})
         at = contents.end
@@ -232,7 +232,7 @@ class Stream(StreamReader):
         contents.channels.update({numbers[channel]: channel for channel in new})
 
     def _put(self, segment: Segment, at: int, data: bytes) -> None:
-        """Write the end of a segment, durably; where there is no room it ends as before."""
+        """Durably write the end of a segment; roll back if the disk is full."""
         try:
             self._files.write(segment.name, at, data)
             self._files.sync(segment.name)
@@ -240,7 +240,7 @@ class Stream(StreamReader):
             if error.errno not in _FULL:
                 self.failed = str(self._error('the disk failed', error))
                 raise StreamError(self.failed) from error
-            # Where even this finds no room, the next write or opening does it.
+            # If the rollback also fails, the next write or open repairs the file.
             with suppress(OSError):
                 self._files.write(segment.name, at, END)
                 self._files.sync(segment.name)
@@ -271,9 +271,9 @@ class Stream(StreamReader):
 
     def _begin_segment(self) -> None:
         """
-        Begin a new segment, and give the last one its index.
+        Write the index of the last segment and start a new one.
 
-        :raises StreamFullError: no room; the last one goes on.
+        :raises StreamFullError: the disk is full; the last segment stays active.
         """
         latest_ns = 0
         if self._segments:
@@ -295,7 +295,7 @@ class Stream(StreamReader):
         self._is_over = False
 
     def _write_index(self) -> None:
-        """Let other programs find their way in the last segment; records may still follow."""
+        """Write the last segment's index for other programs; records may still follow."""
         last = self._segments[-1]
         contents = self._contents_of(last)
         try:
@@ -308,7 +308,8 @@ class Stream(StreamReader):
         """
         Close the files; only `Stream` may open them again.
 
-        :raises StreamError: the last file got no index, and is read without.
+        :raises StreamError: the last file's index could not be written; the file is read without
+            it.
         """
         try:
             if self._segments and not self._is_over and not self.failed:
@@ -316,11 +317,11 @@ class Stream(StreamReader):
         finally:
             self._files.close()
 
-    # -- what goes --------------------------------------------------------------------------------
+    # -- retention ---------------------------------------------------------------------------------
 
     def retain(self, now_ns: int) -> None:
         """
-        Remove what has become too old; what the stream is too large for goes by itself.
+        Remove expired segments. The size limit is enforced during writes.
 
         :raises StreamError: the disk failed.
         """
@@ -342,7 +343,7 @@ class Stream(StreamReader):
         try:
             self._files.remove(segment.name)
         except FileNotFoundError:
-            pass  # somebody has made room by hand
+            pass  # already deleted manually
         except OSError as error:
             raise self._error(f'{segment.name} cannot be removed', error) from error
         self._contents.pop(segment.name, None)
@@ -350,16 +351,16 @@ class Stream(StreamReader):
 
     def compact(self, now_ns: int) -> None:
         """
-        Keep only the newest record of each key, where that is worth reading all files.
+        Keep only the newest record of each key, if enough new data justifies a full scan.
 
-        :raises StreamFullError: no room to write what is kept; nothing is lost.
+        :raises StreamFullError: there is no space for the compacted file; nothing is lost.
         :raises StreamError: the disk failed.
         """
         closed = range(len(self._segments) - 1)
         compacted = [bool(self._origin(self._segments[place]).end) for place in closed]
         sizes = [self._segments[place].size for place in closed]
         new = sum([size for size, done in zip(sizes, compacted, strict=True) if not done])
-        # What is damaged may hide newer records; older ones must not take their place.
+        # Damage may hide newer records, and older ones must not replace them.
         if not new or 2 * new < sum(sizes) or not all(map(self._is_whole, closed)):
             return
         newest: dict[str, int] = {}
@@ -382,7 +383,7 @@ class Stream(StreamReader):
         return contents.closed and not contents.gaps
 
     def _replace(self, begin: int, end: int, records: list[Record]) -> None:
-        """Put one segment with some records into the place of several."""
+        """Replace several segments with one that contains the given records."""
         old = self._segments[begin:end]
         behind = self._segments[end]
         found = segments.read_origin(self._read(behind))
@@ -391,7 +392,7 @@ class Stream(StreamReader):
             old[0].first,
             behind.first,
             self._origin(old[0]).latest_ns,
-            # Who wrote the records is said here, and no more beside them.
+            # After compaction, producers are stored here instead of with the records.
             () if found is None else found[0].runs,
         )
         data = segments.begin(origin, self._name, self._profile)

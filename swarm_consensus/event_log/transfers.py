@@ -1,4 +1,4 @@
-"""Batches in pieces: cut at the robot that has them, and put together at the one that fetches."""
+"""Splitting batches into pieces on the sender and reassembling them on the receiver."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from swarm_consensus.protocols.event_log.messages import MISSING_MAX, StreamPiec
 from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
-# Time for the next piece; it grows where pieces are late, as their sender may have few bytes.
+# Timeout for the next piece. It grows when pieces are late, as the sender may be throttled.
 PIECE_NS, PIECE_NS_MAX = SECOND, 16 * SECOND
-# Batches that are kept in case a piece is lost.
+# Number of batches cached for retransmission.
 KEPT_MAX = 8
 
 
 class Incoming:
     """
-    A batch on its way here.
+    A batch that is being received.
 
-    :param source: from which robot.
-    :param offset: from which on it was wanted.
-    :ivar due_ns: when to ask for what is missing.
+    :param source: the sending robot.
+    :param offset: requested start offset.
+    :ivar due_ns: time at which to request the missing pieces.
     """
 
     def __init__(self, source: str, offset: int, now_ns: int) -> None:
@@ -32,12 +32,12 @@ class Incoming:
         self.offset = offset
         self.due_ns = now_ns + PIECE_NS
         self._wait_ns = PIECE_NS
-        # Offset behind it and number of its pieces; a source that has begun anew may cut another.
+        # End offset and piece count; a restarted sender may build a different batch.
         self._form = (0, 0)
         self._pieces: dict[int, bytes] = {}
 
     def take(self, piece: StreamPiece, now_ns: int) -> bytes | None:
-        """Take a piece; returns the batch when it is whole."""
+        """Add a piece and return the batch once it is complete."""
         form = (piece.end, piece.count)
         if form != self._form:
             self._form = form
@@ -50,7 +50,7 @@ class Incoming:
         return b''.join([self._pieces[number] for number in range(piece.count)])
 
     def missing(self, now_ns: int) -> tuple[int, ...]:
-        """Return what to ask for again; (): all of it."""
+        """Return the piece numbers to request again; () requests all of them."""
         self._wait_ns = min(2 * self._wait_ns, PIECE_NS_MAX)
         self.due_ns = now_ns + self._wait_ns
         if not self._pieces:
@@ -62,9 +62,9 @@ class Incoming:
 @value
 class Cut:
     """
-    A batch in pieces.
+    A batch split into pieces.
 
-    :param checksum: of its last record.
+    :param checksum: checksum of the last record.
     """
 
     pieces: tuple[StreamPiece, ...]
@@ -74,10 +74,10 @@ class Cut:
 
 class Outgoing:
     """
-    Cuts batches.
+    Splitter and cache for outgoing batches.
 
-    :param piece_bytes: most data of a piece.
-    :param batch_bytes: a batch ends with the write that reaches so many bytes.
+    :param piece_bytes: maximum payload size of a piece.
+    :param batch_bytes: a batch ends with the write that reaches this many bytes.
     """
 
     def __init__(self, piece_bytes: int, batch_bytes: int) -> None:
@@ -87,9 +87,9 @@ class Outgoing:
 
     def cut(self, key: Key, stream: Stream, offset: int) -> Cut | None:
         """
-        Return the batch from an offset on; None: nothing is left there.
+        Return the batch that starts at an offset, or None if there are no records.
 
-        :raises StreamError: it cannot be read now.
+        :raises StreamError: the stream cannot be read now.
         """
         found = self._kept.get((key, offset))
         if found is not None:
@@ -110,6 +110,6 @@ class Outgoing:
         return found
 
     def forget(self, key: Key) -> None:
-        """Keep nothing of a stream that begins anew."""
+        """Drop the cached batches of a stream that was reset."""
         for kept in [each for each in self._kept if each[0] == key]:
             del self._kept[kept]

@@ -1,8 +1,8 @@
 """
-The streams of a robot, in a thread of their own: a write may take as long as the disk likes.
+Worker thread for a robot's streams, so that slow disk writes do not block callers.
 
-All that waits to be written goes to the disk together. The thread begins with the first request, so
-a robot whose log nobody uses has none.
+All pending records are written together. The thread starts on the first request, so a robot that
+does not use its event log has no thread.
 """
 
 from __future__ import annotations
@@ -30,25 +30,25 @@ from swarm_consensus.protocols.event_log.records import (
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.turns import Turns, emptied, started
 
-# What nobody waits for is written with the rest, or after so long at the latest.
+# Fire-and-forget records are written with the next batch, or after this delay at most.
 PATIENCE_S = 1.0
-# Records that are too old are looked for so often.
+# Interval between checks for expired records.
 RETAIN_S = 60.0
-# Most data of one write.
+# Maximum data size of one write.
 WRITE_BYTES_MAX = 4 << 20
-# What nobody waits for and the disk does not take is dropped from so many on.
+# Queue limit for fire-and-forget records; further ones are dropped.
 KEPT_MAX = 10_000
-# After so long the thread lets go of Python's global lock. Else the runtime waits 5 ms for it,
-# several times in each decision.
+# The thread releases the GIL at this interval. Otherwise the runtime waits 5 ms for it, several
+# times per decision.
 BUSY_S = 0.0005
 
 
 @value
 class Refusal:
     """
-    Why something was not done.
+    Reason why a request failed.
 
-    :param certain: False: records may have been written all the same.
+    :param certain: False if the records may have been written anyway.
     """
 
     reason: str
@@ -57,7 +57,7 @@ class Refusal:
 
 @value
 class StreamReport:
-    """A stream as it stands now, or a copy, whose name is as in `book.key_of`."""
+    """Current state of a stream or a copy, named as in `book.key_of`."""
 
     name: str
     start: int
@@ -66,7 +66,7 @@ class StreamReport:
 
 
 Done = Callable[[Appended | Refusal], object]
-# Makes them from the streams, whom to tell what is wrong with one, and the time in ns.
+# Factory for `Copies`; takes the streams, an error callback and the time in ns.
 MakeCopies = Callable[[StreamBook, Callable[[str, str], object], int], Copies]
 _NOT_OPEN = 'this robot is still finding out what others have of it; try again'
 _ALL = Key('', '')
@@ -103,7 +103,7 @@ class _Question:
 
 
 class _Copying:
-    """An append that is on the disk of this robot, and waits for others."""
+    """An append that is persisted locally and waits for replication."""
 
     __slots__ = ('append', 'end', 'result')
 
@@ -115,18 +115,18 @@ class _Copying:
 
 class StreamWorker:
     """
-    Writes and reads the streams of one robot; its methods are for any thread.
+    Thread-safe reader and writer for the streams of one robot.
 
-    What is `done` is told in the thread of the worker.
+    The `done` callbacks run in the worker thread.
 
-    :param folder: of all streams; made when it is needed.
-    :param robot: whose they are.
-    :param settings: of each stream, by its name.
-    :param profile: those of MCAP, by the names of the streams that have one.
-    :param warn: told what people should know.
-    :param failed: told of an error that ends the thread.
-    :param copying: makes what has other robots hold the streams; None: none does.
-    :param send: hands over what this robot has to say to others about copies.
+    :param folder: root directory of all streams; created on demand.
+    :param robot: the robot that owns the streams.
+    :param settings: settings by stream name.
+    :param profile: MCAP profile by stream name, for streams that have one.
+    :param warn: callback for warnings.
+    :param failed: callback for an error that stops the thread.
+    :param copying: factory for stream replication; None disables it.
+    :param send: sends replication messages to other robots.
     """
 
     def __init__(
@@ -148,27 +148,28 @@ class StreamWorker:
         self._copies: Copies | None = None
         self._send = send
         self._copied: list[_Copying] = []
-        # Appends to streams that are not open yet.
+        # Appends waiting for their stream to open.
         self._early: deque[_Append] = deque()
-        # What other robots say, and who is there.
+        # Pending peer messages and membership updates.
         self._news: deque[Callable[[Copies, int], object]] = deque()
         self._warned: dict[str, str] = {}
-        # All robots learn of a decision at once. Their writes and copies are not to come at once.
+        # All robots learn of a decision at the same time; jitter spreads out their writes and
+        # copies.
         self._patience_s = random.uniform(PATIENCE_S / 2, PATIENCE_S)
         self._turns = Turns(time.monotonic() + RETAIN_S)
         self._appends: deque[_Append] = deque()
         self._questions: deque[_Question] = deque()
         self._thread = started('event log', self._run, failed)
 
-    # -- for any thread ---------------------------------------------------------------------------
+    # -- thread-safe methods -----------------------------------------------------------------------
 
     def append(
         self, stream: str, append: Append, done: Done, copies: int = 1, wait_s: float = 0.0
     ) -> None:
         """
-        Write records, and say where they are, or why not.
+        Write records and pass their offset, or a refusal, to `done`.
 
-        :param copies: on how many disks they are then; 0: on none for certain.
+        :param copies: number of disks that must have the records; 0 means fire-and-forget.
         :param wait_s: how long to wait for other robots.
         """
         settings = self.settings.get(stream)
@@ -183,14 +184,14 @@ class StreamWorker:
             done(Appended(-1))
 
     def hear(self, news: Callable[[Copies, int], object]) -> None:
-        """Have `Copies` told something, and the time in ns."""
+        """Queue a callback that receives `Copies` and the time in ns."""
         self._turns.put(self._news, news)
 
     def keep(self, stream: str, make: Callable[[], Append]) -> None:
         """
-        Write records soon; where that fails, it is a warning.
+        Write records soon; a failure only causes a warning.
 
-        :param make: returns them or none, in the thread of the worker; may raise ValueError.
+        :param make: builds the records, if any, in the worker thread; may raise ValueError.
         """
         if len(self._appends) < KEPT_MAX:
             self._turns.put(self._appends, _Append(stream, make, None), self._patience_s)
@@ -208,9 +209,9 @@ class StreamWorker:
         """
         Read a page.
 
-        :param stream: also the name of a copy, as in `book.key_of`.
+        :param stream: name of a stream or a copy, as in `book.key_of`.
         :param begin: returns the offset from which to read.
-        :param wait_s: how long to wait for a record where there is none yet.
+        :param wait_s: how long to wait if there is no record yet.
         """
         key = key_of(stream, self._robot)
         if key.writer == self._robot and key.stream not in self.settings:
@@ -220,7 +221,7 @@ class StreamWorker:
 
         def ask(opened: Stream) -> Page:
             nonlocal offset
-            # What is behind the newest record now is the place of the next one.
+            # Resolve the offset only once, so that retries do not skip new records.
             offset = begin(opened) if offset < 0 else offset
             return opened.read(offset, count_max)
 
@@ -228,7 +229,7 @@ class StreamWorker:
         self._turns.put(self._questions, _Question(key, ask, done, until_s))
 
     def reports(self, done: Callable[[list[StreamReport]], object]) -> None:
-        """Say how all streams stand."""
+        """Report the state of all streams."""
 
         def report(key: Key) -> StreamReport:
             name = name_of(key, self._robot)
@@ -248,7 +249,7 @@ class StreamWorker:
         self._turns.put(self._questions, _Question(_ALL, lambda _: None, answer, 0))
 
     def close(self) -> None:
-        """Write all that waits, and end."""
+        """Write all pending records and stop the thread."""
         self._turns.close()
         self._thread.join()
 
@@ -257,12 +258,12 @@ class StreamWorker:
         return f"this robot has no stream '{stream}'; there are: {known}"
 
     def _complain(self, stream: str, reason: str) -> None:
-        """Warn of something, once until it is another thing."""
+        """Log a warning unless it repeats the stream's last one."""
         if self._warned.get(stream) != reason:
             self._warned[stream] = reason
             self._warn(f'stream {stream}: {reason.removeprefix(f"stream {stream}: ")}')
 
-    # -- in the thread ----------------------------------------------------------------------------
+    # -- worker thread -----------------------------------------------------------------------------
 
     def _run(self) -> None:
         retain_s = time.monotonic() + RETAIN_S
@@ -274,7 +275,7 @@ class StreamWorker:
             with self._turns.next(retain_s) as closing:
                 appends = emptied(self._early) + emptied(self._appends)
                 questions, news = emptied(self._questions), emptied(self._news)
-            # Ahead of the records: who asks for new ones gets all that came after the question.
+            # Handle reads before writes, so that a read for new records gets all later appends.
             now_s = time.monotonic()
             waiting += [each for each in questions if not self._answered(each, now_s, False)]
             self._write(appends)
@@ -289,7 +290,7 @@ class StreamWorker:
         self._book.close(self._complain)
 
     def _copy(self, news: list[Callable[[Copies, int], object]], closing: bool) -> float:
-        """Do what there is to do for copies; returns when there is more."""
+        """Run pending replication work and return when it is next due."""
         copies = self._copies
         if copies is None:
             return math.inf
@@ -318,7 +319,7 @@ class StreamWorker:
         return min([due_s, *[each.append.until_s for each in self._copied]])
 
     def _write(self, appends: list[_Append]) -> None:
-        """Write what waits, for each stream together."""
+        """Write the pending appends in one batch per stream."""
         batches: dict[str, list[tuple[_Append, Append]]] = {}
         sizes: dict[str, int] = {}
         pause_s = time.monotonic() + BUSY_S
@@ -340,7 +341,7 @@ class StreamWorker:
             self._write_batch(stream, batch)
 
     def _is_open(self, each: _Append) -> bool:
-        """Return whether an append can be written; else it waits, or is refused in time."""
+        """Return whether an append can be written now; otherwise queue or refuse it."""
         if self._copies is None or self._copies.is_open(each.stream):
             return True
         is_late = self._turns.closing or len(self._early) >= KEPT_MAX
@@ -353,7 +354,7 @@ class StreamWorker:
         return False
 
     def _made(self, each: _Append) -> Append | None:
-        """Return what is to be written; None: it is none that the stream takes."""
+        """Build the records of an append; return None if they are empty or invalid."""
         try:
             append = each.make()
         except ValueError as error:
@@ -361,7 +362,7 @@ class StreamWorker:
         else:
             if not append.records:
                 return None
-            # Whoever waits for the answer has been told already.
+            # Appends with a callback were already validated in `append`.
             reason = refusal_reason(append, self.settings[each.stream]) if not each.done else ''
         if reason:
             self._complain(each.stream, reason)
@@ -398,7 +399,7 @@ class StreamWorker:
         return results
 
     def _answered(self, question: _Question, now_s: float, closing: bool) -> bool:
-        """Answer a question, unless it is to wait for more; returns whether it was answered."""
+        """Answer a query unless it must wait for records; return whether it was answered."""
         answer: object = None
         if question.key.stream:
             try:

@@ -1,6 +1,6 @@
 """
-Examples to start from: what a user writes to live with the swarm.
+Example programs that show how to use the swarm.
 
-Rules: an example uses what every user has, the client or the topics, and nothing from inside the
-package. Each is run by a test.
+Examples use only the public client or the topics, never package internals. A test runs each of
+them.
 """

@@ -6,7 +6,7 @@ a service `/name` to the topics `rq/nameRequest` and `rr/nameReply`. Fields and 
 those of the .msg and .srv files; a test compares them.
 """
 
-# No `from __future__ import annotations`: IdlStruct wants the types, not their names.
+# No `from __future__ import annotations`: IdlStruct needs real types, not strings.
 from dataclasses import dataclass
 
 from cyclonedds.idl import IdlStruct
@@ -89,7 +89,7 @@ class ProposeReply(IdlStruct, typename='swarm_consensus::srv::dds_::Propose_Resp
 
 @dataclass
 class MarkedRequest(IdlStruct, typename='swarm_consensus::srv::dds_::Propose_Request_'):
-    """The request as rmw_cyclonedds_cpp has it: marked by who asks, and with a number."""
+    """The request in rmw_cyclonedds_cpp's layout, with a client ID and a sequence number."""
 
     client: uint64
     number: int64
@@ -103,7 +103,7 @@ class MarkedRequest(IdlStruct, typename='swarm_consensus::srv::dds_::Propose_Req
 
 @dataclass
 class MarkedReply(IdlStruct, typename='swarm_consensus::srv::dds_::Propose_Response_'):
-    """The response as rmw_cyclonedds_cpp has it, with the mark of the request."""
+    """The response in rmw_cyclonedds_cpp's layout, with the header of the request."""
 
     client: uint64
     number: int64

@@ -1,8 +1,8 @@
 """
-A network of one hidden layer and its training, in NumPy alone: what the examples adapt.
+A one-hidden-layer network and its training in plain NumPy, for the examples.
 
-The names are those of its ONNX model: `w1`, `b1`, `w2`, `b2`. A robot with an accelerator would use
-its own library here; what is handed in are arrays by the names of the initializers.
+Parameter names match the ONNX model: `w1`, `b1`, `w2`, `b2`. A robot with an accelerator would use
+its own library instead; contributions are arrays keyed by initializer name.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Arrays = dict[str, Floats]
 
 
 def first_parameters(inputs: int, hidden: int, labels: int, random: np.random.Generator) -> Arrays:
-    """Return parameters to begin with (He et al., ICCV 2015, section 2.2)."""
+    """Return initial parameters (He et al., ICCV 2015, section 2.2)."""
     return {
         'w1': random.normal(0.0, np.sqrt(2.0 / inputs), (inputs, hidden)).astype(np.float32),
         'b1': np.zeros(hidden, np.float32),
@@ -39,10 +39,10 @@ def train(
     batch: int = 32,
 ) -> Arrays:
     """
-    Take some steps of stochastic gradient descent on the cross-entropy; few, so that robots with
-    different data do not drift apart before they merge (McMahan et al., AISTATS 2017).
+    Run a few SGD steps on the cross-entropy. Few steps keep robots with different data from
+    drifting apart before they merge (McMahan et al., AISTATS 2017).
 
-    :param begun: parameters; not changed.
+    :param begun: initial parameters; not modified.
     :param inputs: shape (examples, inputs).
     :param labels: shape (examples,), indices.
     """
@@ -66,7 +66,7 @@ def train(
 def accuracy(
     parameters: Mapping[str, Floats], inputs: Floats, labels: NDArray[np.integer[Any]]
 ) -> float:
-    """Return the share of the examples whose true label is put first, 0..1."""
+    """Return the top-1 accuracy on the examples, 0..1."""
     hidden = np.maximum(inputs @ parameters['w1'] + parameters['b1'], 0.0)
     logits = hidden @ parameters['w2'] + parameters['b2']
     return float((logits.argmax(axis=1) == labels).mean())

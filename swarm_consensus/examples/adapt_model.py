@@ -1,14 +1,13 @@
 """
-A robot that adapts its model: trains on its own data, hands in what it learnt, and goes on from
-what the swarm decides.
+A robot that trains on its own data, contributes the result and continues from the model version
+that the swarm decides.
 
     python -m swarm_consensus.examples.adapt_model robot_1 signs data.npz --rounds 20
 
-`data.npz` holds this robot's own examples: `inputs`, shape (examples, inputs), and `labels`, shape
-(examples,), indices. The model is the network of one hidden layer in `_small_network.py`; replace
-`train` by your own training, whatever library it uses. One robot of the swarm is run with
-`--merge N`: it has the contributions merged as soon as N robots have handed in theirs. With
-`model_merge_at` in swarm.yaml the leader does that, and no robot needs to.
+`data.npz` holds this robot's examples: `inputs`, shape (examples, inputs), and `labels`, shape
+(examples,), as indices. The model is the network in `_small_network.py`; replace `train` with your
+own training in any library. Run one robot with `--merge N` to merge as soon as N robots have
+contributed. Alternatively, set `model_merge_at` in swarm.yaml so that the leader merges.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ POLL_S = 0.1
 async def adapt(
     robot: str, model: str, data: str, *, rounds: int, steps: int, rate: float, merge: int
 ) -> None:
-    """Train, contribute, and wait for the next version, round after round."""
+    """In each round, train, contribute and wait for the next version."""
     with np.load(data, allow_pickle=False) as file:
         inputs, labels = file['inputs'], file['labels']
     # Each robot draws its own batches.
@@ -45,7 +44,7 @@ async def adapt(
                 model, learnt, weight=float(len(labels)), base=begun.parameters_hash
             )
             if not given.accepted:
-                # A version was decided meanwhile: train on from that one.
+                # A new version was decided in the meantime, so continue from that one.
                 print(given.reason, flush=True)
             elif merge:
                 await _merge(swarm, model, merge)
@@ -61,7 +60,7 @@ async def adapt(
 
 
 async def _merge(swarm: AsyncioSwarmClient, model: str, robots: int) -> None:
-    """Have a version decided, once enough robots have handed in what they learnt."""
+    """Request a merge, retrying until enough robots have contributed."""
     while True:
         merged = await swarm.merge(model, contributions_min=robots)
         if merged.decision.answered or 'are needed' not in merged.decision.reason:

@@ -1,14 +1,14 @@
 """
 A team of agents: language models split a goal among robots, and review each other.
 
-docs/agent-team.md has the file for the swarm. Then:
+docs/agent-team.md contains the swarm file. Then run:
 
     swarm sim FILE --ros
     python -m swarm_consensus.examples.agent_team robot_1 robot_2 "Bring a robot to each red box"
     swarm log tail transcript --robot robot_1
 
-Kill what you like: the team goes on where it was. What a team is made of is in agents/; here are
-the skills of this one.
+If you kill any process, the team resumes where it was. The framework is in agents/; this file
+defines the team's skills.
 """
 
 from __future__ import annotations
@@ -35,15 +35,15 @@ from swarm_consensus.nodes.mission_activities import ActivityContext
 from swarm_consensus.nodes.participant import destroy_last_node
 
 COLOURS = ('red', 'yellow', 'green', 'turquoise', 'blue', 'purple')
-# So far west of an object a robot has it in the middle of its picture.
+# From this far west of an object, a robot has it in the centre of its image.
 ASIDE_M = 0.8
 PICTURE_S = 10.0
 
-# -- what models may do ---------------------------------------------------------------------------
+# -- tools for the models --------------------------------------------------------------------------
 
 
 async def find_objects(mission: Mission) -> object:
-    """List what the robots have seen so far, with x and y in m; they see more where they drive."""
+    """List the objects found so far, with x and y in m. Robots find more as they drive."""
     return await mission.activity('read_map')
 
 
@@ -60,7 +60,7 @@ async def go_to(robot: Any, x: float, y: float) -> str:
 
 
 async def see_colour(robot: Any) -> object:
-    """Tell the colour of what you look at."""
+    """Report the colour of the object you are looking at."""
     return await robot.activity('colour_ahead')
 
 
@@ -77,7 +77,7 @@ async def team(mission: Mission, order: Any) -> object:
     return await Team(mission, order, SKILLS, MEMBERS).run()
 
 
-# -- what robots do for it ------------------------------------------------------------------------
+# -- activities on the robots ----------------------------------------------------------------------
 
 
 def read_map(context: ActivityContext, _: object) -> list[dict[str, Any]]:
@@ -100,7 +100,7 @@ def read_map(context: ActivityContext, _: object) -> list[dict[str, Any]]:
 
 
 def colour_ahead(context: ActivityContext, _: object) -> str:
-    """Return the colour in the middle of the next picture."""
+    """Return the colour at the centre of the next camera image."""
     ros = Context()
     rclpy.init(args=[], context=ros)
     try:
@@ -134,7 +134,7 @@ def named(red: float, green: float, blue: float) -> str:
 
 
 async def ask(robots: Sequence[str], name: str, goal: str) -> int:
-    """Have a team reach a goal; returns the exit code."""
+    """Run a team mission for a goal and return the exit code."""
     async with SwarmClient.connect(robots) as swarm:
         run = await swarm.run_mission(name, 'team', {'goal': goal})
     print(run.mission.result if run.completed and run.mission else run.reason)
@@ -142,7 +142,7 @@ async def ask(robots: Sequence[str], name: str, goal: str) -> int:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Give a team its goal, and wait; returns the exit code."""
+    """Give a team its goal, wait for the result and return the exit code."""
     parser = argparse.ArgumentParser(description='a team of agents')
     parser.add_argument('robots', nargs='+', help='robots to ask; the next one when one is gone')
     parser.add_argument('goal', help='what to do')

@@ -1,9 +1,9 @@
 """
-An asyncio program: proposes a goal, and prints what the swarm decides from then on.
+An asyncio program that proposes a goal and prints the swarm's decisions.
 
     python -m swarm_consensus.examples.asyncio_watcher robot_1 --goal charger
 
-No rclpy is to be seen here: the client has a node of its own, in a thread of its own.
+This program needs no rclpy code: the client runs its own node in its own thread.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from swarm_consensus.client import RobotNotFoundError, SwarmClient
 
 
 async def watch(robot: str, goal: str) -> None:
-    """Say who leads, propose the goal unless there is one, and print every decision."""
+    """Print the leader, propose the goal unless one exists, and print every decision."""
     async with SwarmClient.connect(robot=robot) as swarm:
         status = await swarm.status()
         print(f'{status.leader or "nobody"} leads {", ".join(status.alive)}', flush=True)

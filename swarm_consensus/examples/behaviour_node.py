@@ -1,12 +1,12 @@
 """
-A behaviour node: acts on what the swarm decides about signs, and says what it did.
+A behaviour node that acts on the swarm's decisions about signs and reports its actions.
 
-Run it in the namespace of a robot, beside its consensus_node:
+Run it in a robot's namespace, alongside its consensus_node:
 
     python -m swarm_consensus.examples.behaviour_node --ros-args -r __ns:=/robot_1
 
-It publishes what it does as text on `behaviour`. The few lines that matter are in `__init__` and
-`on_sign`; everything that the swarm answers is a `Decision` with its level and status.
+It publishes its actions as text on `behaviour`. The important lines are in `__init__` and
+`on_sign`; every response from the swarm is a `Decision` with a level and a status.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from swarm_consensus.client import Decision, Status, SwarmClient
 
 
 class Behaviour(Node):
-    """Does what the sign says that the swarm agrees on, and claims the object for itself."""
+    """Node that obeys the sign that the swarm agrees on and claims the object."""
 
     def __init__(self) -> None:
         super().__init__('behaviour')
@@ -29,12 +29,12 @@ class Behaviour(Node):
         self.swarm.on_decision('sign', self.on_sign)
 
     async def on_sign(self, decision: Decision) -> None:
-        """Act on a decision; a coroutine, as it asks the swarm something in turn."""
+        """Act on a decision. This is a coroutine because it makes a proposal of its own."""
         if decision.status is not Status.DECIDED:
-            # LOW_CONFIDENCE is the best guess at a deadline; a firm answer takes its place.
+            # LOW_CONFIDENCE is the best guess at the deadline; a firm answer replaces it.
             return
         self.behaviour.publish(String(data=f'{decision.subject}: {decision.choice}'))
-        # Every robot of the swarm may try; the log lets the first one through.
+        # Every robot may try; the log accepts only the first claim.
         claim = await self.swarm.propose(
             f'owner/{decision.subject}', self.get_namespace(), expected_revision=0
         )
@@ -45,7 +45,7 @@ class Behaviour(Node):
 
 
 def main() -> None:
-    """Run the node until it is told to end."""
+    """Run the node until shutdown."""
     rclpy.init()
     node = Behaviour()
     try:

@@ -1,15 +1,15 @@
 """
-A member of the swarm that has no ROS: it speaks DDS by the `cyclonedds` package alone.
+A swarm member without ROS that uses DDS through the `cyclonedds` package.
 
-It finds the robots by their topics, shows what each believes and what the swarm decides, and
-proposes values through any robot. This file and _dds_types.py are all that it takes; copy them.
+It discovers robots by their topics, prints their beliefs and the swarm's decisions, and proposes
+values through any robot. It needs only this file and _dds_types.py, which you can copy.
 
     python -m swarm_consensus.examples.dds_member watch --seconds 60
     python -m swarm_consensus.examples.dds_member propose /robot_1 mode search
 
-A request carries an id of ours, and the reply says it: bare DDS does not show which request a
-reply belongs to, and every client of a service gets the replies to all. Robots may run on
-rmw_fastrtps_cpp or rmw_cyclonedds_cpp; the latter puts a mark of its own before each request.
+Each request carries an ID that the reply echoes, because plain DDS does not match replies to
+requests and every client receives all replies. Robots may run rmw_fastrtps_cpp or
+rmw_cyclonedds_cpp; the latter prefixes each request with its own header.
 """
 
 from __future__ import annotations
@@ -52,18 +52,18 @@ STATUS = {
 LEVEL = {1: 'fused', 2: 'agreed', 3: 'committed'}
 ANY_REVISION = -1
 RESEND = 1.0  # s
-# What the keys of participants of Cyclone DDS begin with: the id of the vendor.
+# Vendor ID at the start of every Cyclone DDS participant key.
 CYCLONE = b'\x01\x10'
 TAKE_MAX = 100
 
-# Cyclone DDS would compare our types with those that Fast DDS describes, which it finds invalid;
-# the names of the types are enough. 1.15 is the vendor id of Fast DDS. Needs Cyclone DDS 11.
+# Cyclone DDS considers the type information of Fast DDS invalid, so match by type name only. 1.15
+# is the vendor ID of Fast DDS. Requires Cyclone DDS 11.
 COMPATIBILITY = (
     '<CycloneDDS><Domain Id="any"><Compatibility>'
     '<IgnoreTypeInformation>1.15</IgnoreTypeInformation>'
     '</Compatibility></Domain></CycloneDDS>'
 )
-# The loopback device does not multicast: participants are found by asking in turn.
+# The loopback device has no multicast, so discovery probes each participant index.
 LOOPBACK = (
     '<CycloneDDS><Domain Id="any"><General><AllowMulticast>false</AllowMulticast>'
     '<Interfaces><NetworkInterface address="127.0.0.1"/></Interfaces></General>'
@@ -77,14 +77,14 @@ LATCHED = Qos(RELIABLE, Policy.History.KeepLast(100), Policy.Durability.Transien
 PASSING = Qos(RELIABLE, Policy.History.KeepLast(10), Policy.Durability.Volatile)
 ANYTHING = ViewState.Any | InstanceState.Any | SampleState.Any
 
-# Topics of a robot that are watched: end of the DDS topic name, type, QoS.
+# Watched topics of each robot: DDS topic name suffix, type, QoS.
 WATCHED = (('/decision', Decision, LATCHED), ('/belief', Belief, PASSING))
 
 
 @dataclass(frozen=True)
 class Seen:
     """
-    Something that a robot published.
+    A message that a robot published.
 
     :param robot: namespace of the robot, such as '/robot_1'.
     """
@@ -97,7 +97,7 @@ class Member:
     """
     A participant of the swarm's DDS domain.
 
-    :param domain_id: None: ROS_DOMAIN_ID of the environment, as ROS takes it.
+    :param domain_id: DDS domain; None uses ROS_DOMAIN_ID from the environment, as ROS does.
     """
 
     def __init__(self, domain_id: int | None = None) -> None:
@@ -110,7 +110,7 @@ class Member:
         self._attach(self._publications)
         self._readers: dict[str, tuple[str, type, DataReader[Any]]] = {}
         self._services: dict[str, tuple[DataWriter[Any], DataReader[Any], bool]] = {}
-        # Who asks, for robots on Cyclone DDS.
+        # Client ID in requests to robots that run Cyclone DDS.
         self._client = uuid.uuid4().int >> 64
 
     def _attach(self, reader: DataReader[Any]) -> None:
@@ -125,22 +125,22 @@ class Member:
 
     def watch(self, seconds: float) -> Iterator[Seen]:
         """
-        Give what any robot publishes, and the decisions that it made before.
+        Yield the robots' beliefs and decisions, including earlier decisions.
 
-        :param seconds: when to end.
+        :param seconds: how long to watch.
         """
         deadline = time.monotonic() + seconds
         while (left := deadline - time.monotonic()) > 0:
             self._find_topics()
             for robot, kind, reader in tuple(self._readers.values()):
                 for sample in reader.take(TAKE_MAX):
-                    if isinstance(sample, kind):  # else news of the writer, without data
+                    if isinstance(sample, kind):  # skip writer state changes, which have no data
                         yield Seen(robot, sample)  # type: ignore[arg-type]
             self._news.wait(duration(seconds=min(left, 1.0)))
 
     def _find_topics(self) -> None:
         for found in self._publications.take(TAKE_MAX):
-            # A publication that has gone has no name any more.
+            # A removed publication has no topic name.
             name, type_name = found.topic_name or '', found.type_name
             for end, kind, qos in WATCHED:
                 is_topic = name.startswith('rt/') and name.endswith(end)
@@ -165,16 +165,16 @@ class Member:
         request_id: str = '',
     ) -> Decision | None:
         """
-        Have a value committed, through a robot.
+        Commit a value through a robot.
 
-        The request is repeated until it is answered; the swarm applies an id once.
+        The request is retried until it is answered; the swarm applies each ID once.
 
         :param robot: namespace of the robot, such as '/robot_1'.
-        :param expected_revision: commit only if the subject stands at this revision.
-        :param timeout: s, to find the robot and get its answer.
-        :param request_id: empty: a new one.
-        :returns: the decision, whose status is the outcome; None where nobody answered, and the
-            value may still be decided.
+        :param expected_revision: commit only if the subject has this revision.
+        :param timeout: seconds to find the robot and receive its reply.
+        :param request_id: ID of the request; empty generates a new one.
+        :returns: the decision, whose status is the outcome; None if there was no reply, in which
+            case the value may still be decided.
         """
         deadline = time.monotonic() + timeout
         service = self._service(robot, deadline)
@@ -197,7 +197,7 @@ class Member:
                     MarkedRequest(self._client, 1, *request) if marked else ProposeRequest(*request)
                 )
             for reply in reader.take(TAKE_MAX):
-                # Else news of the writer, without data.
+                # Other samples may be writer state changes, which have no data.
                 if isinstance(reply, MarkedReply | ProposeReply) and reply.request_id == request_id:
                     return reply.decision
             replies.wait(duration(seconds=max(0.0, min(deadline, resend) - now)))
@@ -206,7 +206,7 @@ class Member:
     def _service(
         self, robot: str, deadline: float
     ) -> tuple[DataWriter[Any], DataReader[Any], bool] | None:
-        """Return what asks a robot, what hears its replies, and whether they are marked."""
+        """Return a robot's request writer, reply reader and whether they use a header."""
         name = robot.strip('/')
         if name not in self._services:
             prefix = f'/{name}/' if name else '/'
@@ -224,7 +224,7 @@ class Member:
         return self._services[name]
 
     def _is_marked(self, topic: str, deadline: float) -> bool | None:
-        """Return whether who replies on a topic runs on Cyclone DDS; None: there is nobody."""
+        """Return whether a topic's publisher runs Cyclone DDS, or None if none is found."""
         publications = BuiltinDataReader(self._participant, BuiltinTopicDcpsPublication)
         while time.monotonic() < deadline:
             for found in publications.take(TAKE_MAX):
@@ -235,17 +235,17 @@ class Member:
 
 
 def _configure() -> None:
-    """Set Cyclone DDS up to meet Fast DDS, on loopback where ROS keeps to it."""
+    """Configure Cyclone DDS for Fast DDS peers, and for loopback if ROS is limited to it."""
     given = os.environ.get('CYCLONEDDS_URI', '')
     if not given and os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE') == 'LOCALHOST':
         given = LOOPBACK
     if COMPATIBILITY not in given:
-        # Configurations that are joined by a comma are merged.
+        # Comma-separated configurations are merged.
         os.environ['CYCLONEDDS_URI'] = f'{given},{COMPATIBILITY}' if given else COMPATIBILITY
 
 
 def in_words(robot: str, what: Belief | Decision) -> str:
-    """Return a belief or a decision as a line for people."""
+    """Format a belief or a decision as a human-readable line."""
     if isinstance(what, Belief):
         best = max(range(len(what.log_likelihood)), key=what.log_likelihood.__getitem__, default=0)
         label = what.labels[best] if best < len(what.labels) else f'label {best}'

@@ -1,5 +1,5 @@
 """
-A mission to start from: fetch something, and put it back where it was if nobody takes it.
+Example mission: fetch an item, and put it back if it is not taken.
 
     swarm up FILE            # with, for all robots:
         consensus:
@@ -12,7 +12,7 @@ A mission to start from: fetch something, and put it back where it was if nobody
     swarm missions signal fetch_1 taken --robot robot_2
     swarm missions show fetch_1 --robot robot_3
 
-Kill the robot that runs it at any time: another one goes on.
+If you kill the robot that runs the mission, another one resumes it.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ PATIENCE_S = 60.0
 
 
 async def fetch(mission: Mission, order: dict[str, Any]) -> str:
-    """Fetch `item` from `shelf` to `dock`, both in metres on the line that this robot drives on."""
+    """Fetch `item` from `shelf` to `dock`, both in metres along the robot's track."""
     place: list[object] = [0.0]
     mission.on_query('place', lambda _: place[-1])
 
@@ -43,7 +43,7 @@ async def fetch(mission: Mission, order: dict[str, Any]) -> str:
         )
 
     await drive(order['shelf'])
-    # Grippers do not know tokens: rather fail than grip twice.
+    # Grippers have no idempotency tokens, so fail rather than grip twice.
     await mission.activity('grip', order['item'], delivery=Delivery.AT_MOST_ONCE)
 
     async def put_back() -> None:
@@ -62,7 +62,7 @@ async def fetch(mission: Mission, order: dict[str, Any]) -> str:
 
 
 def drive(context: ActivityContext, way: dict[str, float]) -> float:
-    """Drive, and say now and then where the robot is; an attempt goes on where the last one was."""
+    """Drive and send the position as a heartbeat, so that a retry resumes from there."""
     at = way['from'] if context.details is None else float(str(context.details))
     while at != way['to']:
         context.wait(1.0)
@@ -73,19 +73,19 @@ def drive(context: ActivityContext, way: dict[str, float]) -> float:
 
 
 def grip(context: ActivityContext, item: str) -> str:
-    """Grip something."""
+    """Grip an item."""
     context.wait(1.0)
     return item
 
 
 def release(context: ActivityContext, item: str) -> str:
-    """Let go of something."""
+    """Release an item."""
     context.wait(0.5)
     return item
 
 
 async def ask(robot: str, mission: str, order: dict[str, Any]) -> str:
-    """Begin the mission at a robot, and return how it ended."""
+    """Start the mission on a robot and return its result."""
     async with SwarmClient.connect(robot) as swarm:
         (await swarm.begin_mission(mission, 'fetch', order)).raise_for_status()
         while True:
@@ -96,7 +96,7 @@ async def ask(robot: str, mission: str, order: dict[str, Any]) -> str:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Begin the mission and wait for its end; returns the exit code."""
+    """Start the mission, wait for it to finish and return the exit code."""
     parser = argparse.ArgumentParser(description='Have something fetched.')
     parser.add_argument('--robot', required=True, help='the robot to ask; any one will do')
     parser.add_argument('--mission', default='fetch', help='name of the mission in the swarm')

@@ -1,5 +1,5 @@
 """
-A warehouse: robots bring what is ordered from shelves to docks, each order once.
+Warehouse example: robots deliver each order from a shelf to a dock exactly once.
 
     swarm up FILE            # with, for all robots:
         consensus:
@@ -13,8 +13,8 @@ A warehouse: robots bring what is ordered from shelves to docks, each order once
     python -m swarm_consensus.examples.warehouse follow robot_1 robot_2 robot_3
     python -m swarm_consensus.examples.warehouse order robot_1 robot_2 --orders 10
 
-Kill what you like, and start it again: every order is delivered once, or its item is back on the
-shelf. The robots are simulated (warehouse_robots.py); all that an application needs is here.
+You can kill and restart any process: each order is delivered once, or its item returns to the
+shelf. The robots are simulated (warehouse_robots.py); this file is the complete application.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ from swarm_consensus.client import AsyncioSwarmClient, MissionResultStatus, Swar
 from swarm_consensus.missions import Cancelled, Delivery, Mission, RobotLostError
 
 SHELVES = {'cup': ('A', (2.0, 1.0)), 'box': ('B', (2.0, 4.0)), 'lamp': ('C', (2.0, 7.0))}
-# A step may be told to a robot twice, and has its effect once; a lost robot has an hour to return.
+# Steps are idempotent and may be sent twice. A lost robot has an hour to return.
 STEP: dict[str, Any] = {'delivery': Delivery.IDEMPOTENT, 'schedule_to_close': 3600}
-PATIENCE_S = 30.0  # a robot that is away for longer loses its order
+PATIENCE_S = 30.0  # a robot that is unreachable for longer loses its order
 
 
 async def deliver(mission: Mission, order: dict[str, Any]) -> str:
-    """Bring an item to its dock; returns the robot that did."""
+    """Deliver an item to its dock and return the robot that delivered it."""
     while True:
         picking = False
         try:
@@ -52,19 +52,19 @@ async def deliver(mission: Mission, order: dict[str, Any]) -> str:
                         await robot.activity('put_back', order, **STEP)
                     raise
         except RobotLostError as lost:
-            # Only the robot knows how far it came: nobody else delivers until it has said so.
+            # Only the lost robot knows its progress, so wait for its report before reassigning.
             if picking and await put_back(mission, lost.robot, order) == 'handed over':
                 return lost.robot
 
 
 async def put_back(mission: Mission, robot: str, order: dict[str, Any]) -> object:
-    """Have a robot that was lost put back what it has on board, when it is there again."""
+    """Make a lost robot put its item back once it is reachable again."""
     with mission.shield():
         return await mission.activity('put_back', order, robot=robot, **STEP)
 
 
 async def place_orders(swarm: AsyncioSwarmClient, first: int, count: int) -> None:
-    """Order things; an order that was placed already is not placed again."""
+    """Place orders, skipping those that already exist."""
     for number in range(first, first + count):
         item = list(SHELVES)[number % len(SHELVES)]
         shelf, place = SHELVES[item]
@@ -80,7 +80,7 @@ async def place_orders(swarm: AsyncioSwarmClient, first: int, count: int) -> Non
 
 
 async def follow(swarm: AsyncioSwarmClient) -> None:
-    """Say what happens, whichever robot is asked."""
+    """Print changes to orders and members, using any robot."""
 
     async def orders() -> None:
         async for order in swarm.mission_changes('order_', past=True):
@@ -97,13 +97,13 @@ async def follow(swarm: AsyncioSwarmClient) -> None:
 
 
 async def run(what: str, robots: Sequence[str], first: int, count: int) -> None:
-    """Connect to the first of the robots that is there, and to the next when it is gone."""
+    """Connect to the first available robot, and fail over to the next if it is lost."""
     async with SwarmClient.connect(robots) as swarm:
         await (follow(swarm) if what == 'follow' else place_orders(swarm, first, count))
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Order things, or say what happens until Ctrl-C."""
+    """Place orders, or print events until Ctrl-C."""
     parser = argparse.ArgumentParser(description='a warehouse')
     parser.add_argument('what', choices=['order', 'follow'])
     parser.add_argument('robots', nargs='+', help='robots to ask; the next one when one is gone')

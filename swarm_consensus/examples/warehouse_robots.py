@@ -1,9 +1,9 @@
 """
-The robots of warehouse.py, simulated: what they do, and where they are, stands in files.
+Simulated robots for warehouse.py; files store their actions and positions.
 
-The steps run in the consensus_node of each robot. This program says for all of them that they take
-tasks, and where they are. On real robots the steps are ROS actions of theirs, and a program on each
-says so.
+The steps run in each robot's consensus_node. This program registers all robots as task workers and
+reports their positions. On real robots, the steps are ROS actions and each robot runs its own
+worker.
 """
 
 from __future__ import annotations
@@ -25,20 +25,20 @@ from swarm_consensus.nodes.mission_activities import ActivityContext
 SPEED_M_S = 4.0
 PERIOD_S = 0.1
 GATE, GATE_M = (5.0, 4.0), 0.5
-# Whoever has a lock and dies keeps the others waiting for so long.
+# Lock TTL: how long others wait if the holder crashes.
 LOCK_S = 15.0
 HANDED_OVER, PUT_BACK = 'handed over', 'put back'
 
 
 def world() -> Path:
-    """Return the folder of the simulated world."""
+    """Return the directory of the simulated world."""
     folder = Path(os.environ.get('WAREHOUSE', 'warehouse'))
     folder.mkdir(parents=True, exist_ok=True)
     return folder
 
 
 def place(robot: str) -> tuple[float, float]:
-    """Return where a robot is."""
+    """Return a robot's position."""
     try:
         x, y = json.loads((world() / f'{robot}.json').read_text())
     except FileNotFoundError:
@@ -47,30 +47,30 @@ def place(robot: str) -> tuple[float, float]:
 
 
 def note(what: str, **more: Any) -> None:
-    """Write into the ledger what has really happened."""
+    """Append a ground-truth event to the ledger."""
     line = json.dumps({'t': time.time(), 'what': what, **more})
     with (world() / 'ledger.jsonl').open('a') as ledger:
         ledger.write(f'{line}\n')
 
 
-# Each piece that was ever taken from a shelf is a file, whose name says where it is. It is renamed
-# in one go, so a robot that dies leaves no doubt about it.
+# Each item taken from a shelf is a file whose name gives its location. Renaming is atomic, so the
+# location is unambiguous even if a robot crashes.
 
 
 def pieces(order: str, where: str, of: str = '*') -> list[Path]:
-    """Return the pieces of an order that are on a robot, handed over, or put back."""
+    """Return the items of an order that are on a robot, handed over or put back."""
     return sorted(world().glob(f'{order}.{where}.{of}'))
 
 
 def move_piece(piece: Path, where: str) -> None:
-    """Have a piece at another place."""
+    """Move an item to another location."""
     order, _, taken_by = piece.name.split('.')
     piece.rename(piece.with_name(f'{order}.{where}.{taken_by}'))
     note(where, order=order)
 
 
 async def go(context: ActivityContext, to: Sequence[float]) -> None:
-    """Go straight to a place, from where the robot is now."""
+    """Drive in a straight line from the current position to a target."""
     while (left := math.dist(place(context.robot), to)) > 0:
         await asyncio.sleep(PERIOD_S)
         context.wait(0.0)
@@ -82,7 +82,7 @@ async def go(context: ActivityContext, to: Sequence[float]) -> None:
 
 
 async def alone(context: ActivityContext, where: str, act: Callable[[], Awaitable[None]]) -> None:
-    """Do something where there is room for one robot, and for none while somebody has closed it."""
+    """Run an action under the lock of a one-robot area; holding the lock closes the area."""
     async with (
         SwarmClient.connect(context.robot, timeout=60) as swarm,
         swarm.lock(where, owner=context.robot, ttl=LOCK_S),
@@ -113,7 +113,7 @@ def pick(context: ActivityContext, order: dict[str, Any]) -> None:
 
     async def take() -> None:
         await asyncio.sleep(0.2)
-        # The same for all attempts.
+        # The token is the same for all attempts.
         token = context.token.replace('/', '-').replace('.', '-')
         if not pieces(order['id'], '*', token):
             (world() / f'{order["id"]}.{context.robot}.{token}').touch()
@@ -131,7 +131,7 @@ def hand_over(context: ActivityContext, order: dict[str, Any]) -> None:
 
 
 def put_back(context: ActivityContext, order: dict[str, Any]) -> str:
-    """Put the item back, if it is on board; returns what became of it."""
+    """Put the item back if it is on board, and return its final state."""
     if pieces(order['id'], HANDED_OVER):
         return HANDED_OVER
     for piece in pieces(order['id'], context.robot):
@@ -140,7 +140,7 @@ def put_back(context: ActivityContext, order: dict[str, Any]) -> str:
 
 
 async def serve(robot: str) -> None:
-    """Say that a robot takes tasks; those that are no part of a mission are only driven to."""
+    """Register a robot as a task worker; tasks outside missions are only driven to."""
 
     async def work(task: AssignedTask) -> None:
         note('task', robot=robot, task=task.task)
@@ -157,7 +157,7 @@ async def serve_all(robots: Sequence[str]) -> None:
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Serve all robots that are named until Ctrl-C."""
+    """Serve the given robots until Ctrl-C."""
     parser = argparse.ArgumentParser(description='the simulated robots of a warehouse')
     parser.add_argument('robots', nargs='+', help='names of the robots')
     try:

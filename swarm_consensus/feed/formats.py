@@ -1,4 +1,4 @@
-"""Tells recordings, videos, directories of images and webcams apart, and opens them."""
+"""Detects and opens sources: recordings, videos, image directories and webcams."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class Format(Enum):
 
 
 def format_of(path: Path) -> Format | None:
-    """Return the format that the name or the entries of a path suggest; None if there is none."""
+    """Guess the format from a path's name or contents; return None if it is unknown."""
     if path.is_char_device():
         return Format.WEBCAM
     if path.suffix in ('.mcap', '.db3') or (path / 'metadata.yaml').is_file():
@@ -42,7 +42,7 @@ def image_files(path: Path) -> list[Path]:
 
 
 def require(module: str, purpose: str) -> None:
-    """Raise FeedError if a module of the extra `feed` is not installed."""
+    """Raise FeedError if a module of the `feed` extra is not installed."""
     if find_spec(module) is None:
         raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av rosbags')
 
@@ -52,7 +52,7 @@ def open_source(path: Path, fps: float) -> Source:
     Open a source.
 
     :param fps: frame rate of a directory of images.
-    :raises FeedError: it is missing or damaged, or its library is not installed.
+    :raises FeedError: the source is missing or damaged, or its library is not installed.
     """
     try:
         found = format_of(path)

@@ -15,7 +15,7 @@ from swarm_consensus.feed.source import IMAGE, SECOND, FeedError, Item, Role, St
 
 
 class ImageFiles:
-    """Plays files in the order of their names, `2.png` before `10.png`; see `Source`."""
+    """Source that plays files in natural order, `2.png` before `10.png`; see `Source`."""
 
     def __init__(self, path: Path, files: Sequence[Path], fps: float) -> None:
         self._files = sorted(files, key=_natural_order)

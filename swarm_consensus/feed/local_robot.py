@@ -1,4 +1,4 @@
-"""Runs one robot with a detector for as long as a source is played, without a swarm.yaml."""
+"""Runs one robot with a detector while a source is played, without a swarm.yaml."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ ADVICE = 'to give a model labels or other settings, run it with `swarm up` (docs
 
 class LocalRobot:
     """
-    The processes of the robot; a context manager that ends them and removes their files.
+    Context manager that runs the robot's processes and removes their files on exit.
 
-    :ivar name: of the robot and of its swarm. It is unique, so that other swarms are not disturbed.
+    :ivar name: name of the robot and its swarm; unique, to avoid disturbing other swarms.
     """
 
     def __init__(self, model: Path) -> None:
@@ -65,7 +65,7 @@ class LocalRobot:
         self._stack.close()
 
     def check(self) -> None:
-        """Raise FeedError if a node of the robot has ended."""
+        """Raise FeedError if one of the robot's nodes has exited."""
         if self._failure:
             raise FeedError(self._failure)
 

@@ -1,4 +1,4 @@
-"""The ROS messages that are played: their types, their stamps, and conversions of images."""
+"""Helpers for the played ROS messages: types, stamps and image conversions."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def pixels_of(message: Image | CompressedImage) -> Pixels:
 
 
 def converted(message: Any, wanted: str) -> Any:
-    """Return a message, compressed or decompressed if that type is wanted; raises FrameError."""
+    """Compress or decompress an image to match the wanted type; may raise FrameError."""
     if wanted == IMAGE and isinstance(message, CompressedImage):
         result = image_message(as_rgb(pixels_of(message)))
     elif wanted == COMPRESSED_IMAGE and isinstance(message, Image):

@@ -1,9 +1,9 @@
 """
 Publishes the messages of a source on the topics of the robots.
 
-The stamps of a recording are all moved to the present by one linear function, so images, depth and
-transforms still belong together. That also holds when the player waits for a slow detector: the
-stamps then fall behind the clock.
+One linear function shifts all stamps of a recording to the present, so images, depth and transforms
+stay synchronized. This also holds when the player waits for a slow detector; the stamps then fall
+behind the clock.
 """
 
 from __future__ import annotations
@@ -31,19 +31,19 @@ QOS = {
 }
 SENSOR_QOS = QoSProfile(depth=5)
 DIAGNOSTICS_QOS = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
-# Nodes look for publishers once a second, and then subscribe or change to reliable delivery.
+# Nodes check for publishers once a second, then subscribe or switch to reliable delivery.
 SUBSCRIBE_S = 1.5
 DELIVERY_S = 2
 
 
 class Player:
     """
-    Plays a source as a plan says.
+    Plays a source according to a plan.
 
     :param rate: speed relative to real time.
     :param timeout_s: how long a robot may take to subscribe, or to answer an image.
-    :ivar results: of each detector.
-    :ivar messages: how many were played.
+    :ivar results: results of each detector.
+    :ivar messages: number of messages played.
     :ivar problems: the newest warning or error of each stage of the robots' perception.
     """
 
@@ -78,7 +78,8 @@ class Player:
         """
         Play a source once, and wait for the result of its last image.
 
-        :param every_frame: publish an image only after the detectors have answered the last one.
+        :param every_frame: publish an image only after the detectors have answered the previous
+            one.
         :param progress: called after each message.
         :raises FeedError: the source is damaged, or a detector does not answer.
         """
@@ -88,7 +89,8 @@ class Player:
         start_ns, start_s = 0, None
         for item in source.items(list(routes)):
             if start_s is None:
-                # Opening the source took time, and its first messages may not be played.
+                # Start the clock here: opening the source takes time, and early messages may be
+                # skipped.
                 skipped_ns = round(item.time_ns / self._rate)
                 start_ns = time.time_ns() - skipped_ns
                 start_s = time.monotonic() - skipped_ns / SECOND
@@ -106,7 +108,7 @@ class Player:
         if start_s is None:
             raise FeedError('the source has no messages')
         if item.origin_ns is None and source.duration_ns:
-            # The last image lasts for its period too; otherwise a loop of one image has no pause.
+            # Wait out the last image's period, or a one-image loop would have no pause.
             self._wait_until(start_s, source.duration_ns)
         self._wait_for(self.results)
         for publisher in self._publishers.values():
@@ -134,7 +136,7 @@ class Player:
             else:
                 time_ns = recorded_ns - item.origin_ns if recorded_ns > 0 else item.time_ns
                 stamp_ns = start_ns + round(time_ns / self._rate)
-            # A stamp of another clock, such as an old static transform, may leave the valid range.
+            # A stamp from another clock, such as an old static transform, may be out of range.
             stamp_ns = min(max(stamp_ns, 0), (2**31 - 1) * SECOND)
             header.stamp.sec, header.stamp.nanosec = divmod(stamp_ns, SECOND)
 
@@ -158,6 +160,6 @@ class Player:
                     if status.node == each.consumer.node:
                         each.note_status(status)
                 elif status.node.rpartition('/')[0] == each.consumer.namespace:
-                    # Before the first result, later stages only report that no data comes.
+                    # Before the first result, later stages only report missing input.
                     if status.level != OK and each.answered:
                         self.problems[f'{status.robot}: {status.stage}'] = status.message

@@ -34,7 +34,8 @@ ROLES = {
     'tf2_msgs/msg/TFMessage': Role.TF,
 }
 DEPTH_ENCODINGS = ('16UC1', '32FC1')
-# If the stamps move by more than this against the recorder's clock, the sensor's clock was set.
+# A larger jump of the stamps relative to the recorder's clock means that the sensor's clock was
+# reset.
 JUMP_NS = 5 * SECOND
 
 
@@ -42,8 +43,8 @@ class Recording:
     """
     Plays the sensor topics of a recording; see `Source`.
 
-    Messages come in the recorded order, but at the pace of the first stream's stamps. The
-    recorder's clock may have another origin and speed, for example in a simulation.
+    Messages are played in recorded order, paced by the first stream's stamps. The recorder's clock
+    may have a different origin and rate, for example in a simulation.
     """
 
     def __init__(self, path: Path) -> None:

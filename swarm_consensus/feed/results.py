@@ -1,4 +1,4 @@
-"""Follows what one detector finds in the images that are played, and draws it into a video."""
+"""Collects one detector's results for the played images and draws them into a video."""
 
 from __future__ import annotations
 
@@ -25,20 +25,20 @@ if TYPE_CHECKING:
     from swarm_consensus.feed.video import VideoWriter
 
 DEPTH = 100
-# An image counts as lost after this time, or after so many times the slowest answer.
+# An image counts as lost after this time or this multiple of the slowest response.
 RESEND_S, RESEND_FACTOR = 5.0, 3.0
 UNANSWERED_MAX = 10_000
 
 
 class Results:
     """
-    The results of a detector. They are matched with the images by their stamps.
+    The results of one detector, matched to images by stamp.
 
-    :ivar sent: number of images.
-    :ivar answered: number of images for which a result came.
+    :ivar sent: number of images sent.
+    :ivar answered: number of images with a result.
     :ivar labels: for each label, the number of images in which it was found.
     :ivar newest: summary of the newest result.
-    :ivar writer: gets each image that `wait` has waited for, with its boxes.
+    :ivar writer: receives each image that `wait` completes, with its boxes drawn.
     """
 
     def __init__(self, session: Session, consumer: Consumer) -> None:
@@ -50,7 +50,7 @@ class Results:
         self._session = session
         # Used as an ordered set of stamps.
         self._unanswered: dict[int, None] = {}
-        # The newest image and its time in the source until `wait` returns, and its result.
+        # The latest image and its source time, kept until `wait` returns, and its result.
         self._pending: tuple[Any, int] | None = None
         self._answer: Detection2DArray | None = None
         self._sent_s = self._slowest_s = 0.0
@@ -60,7 +60,7 @@ class Results:
         )
 
     def expect(self, image: Any, time_ns: int) -> None:
-        """Note that an image was published."""
+        """Record that an image was published."""
         self.sent += 1
         self._unanswered[stamp_to_ns(image.header.stamp)] = None
         if len(self._unanswered) > UNANSWERED_MAX:
@@ -69,12 +69,12 @@ class Results:
         self._answer = self._status = None
 
     def note_status(self, status: StageStatus) -> None:
-        """Take in the diagnostic status of the detector."""
+        """Store the detector's diagnostic status."""
         self._status = status
 
     def wait(self, resend: Callable[[Any], None], timeout_s: float) -> None:
         """
-        Wait for the result of the newest image, and send that again if it seems lost.
+        Wait for the result of the latest image, and resend the image if it seems lost.
 
         :raises FeedError: the detector rejects the image, or does not answer in time.
         """
@@ -116,7 +116,7 @@ class Results:
 
     def _drawn(self, image: Any, answer: Detection2DArray) -> NDArray[np.uint8]:
         labels, scores = _labels_and_scores(answer)
-        # A label keeps its number, and so its colour, for the whole video.
+        # A label keeps its index, and thus its colour, for the whole video.
         known = list(self.labels)
         boxes = Boxes(
             np.array([_corners(each.bbox) for each in answer.detections]).reshape(-1, 4),

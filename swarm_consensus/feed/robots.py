@@ -1,8 +1,8 @@
 """
-Finds the inference nodes that run, and the topics on which they take sensor data.
+Finds the running inference nodes and their sensor topics.
 
-Most of these topics are read from the parameters of a node, because it subscribes to them only
-after they have a publisher.
+Most topics are read from node parameters, because a node subscribes to a topic only once it has a
+publisher.
 """
 
 from __future__ import annotations
@@ -42,9 +42,9 @@ CALL_S, CALLS_MAX = 3.0, 10
 
 def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[Consumer]:
     """
-    Return the inference nodes that take images or scans.
+    Return the inference nodes that process images or scans.
 
-    :param robots: their names; empty: all that are found.
+    :param robots: robot names; empty means all discovered robots.
     :raises FeedError: a robot has no such node after `wait_s`.
     """
     found: dict[tuple[str, str], Consumer | None] = {}
@@ -73,9 +73,10 @@ def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> li
 
 
 def publisher_of(node: Node, topic: str) -> str:
-    """Return a node that publishes sensor data on a topic; '' if there is none."""
+    """Return a node that publishes sensor data on a topic, or '' if there is none."""
     for each in node.get_publishers_info_by_topic(topic):
-        # A feed that was killed stays in the graph for a while; consensus_node corrects the frame.
+        # Ignore killed feeds, which linger in the graph, and consensus_node, which publishes frame
+        # corrections.
         if each.node_name not in (NODE, CONSENSUS_NODE):
             return resolved(each.node_name, each.node_namespace.rstrip('/'))
     return ''
@@ -99,7 +100,7 @@ def _is_inference(node: Node, name: str, namespace: str) -> bool:
 
 
 def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
-    """Describe an inference_node; None if its model takes a tensor."""
+    """Describe an inference_node; return None if its input is a tensor."""
     base = namespace.rstrip('/')
     values = _parameters(session, f'{base}/{name}')
     kind = InputKind(values['input'])
@@ -112,7 +113,7 @@ def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
         raise FeedError(f'{base}/{name} has ended') from None
 
     def in_graph(topics: Sequence[tuple[str, Sequence[str]]], kind: str, usual: str) -> str:
-        """Return the usual name of a topic, or its name after a remapping."""
+        """Return the default name of a topic, or its remapped name."""
         names = [topic for topic, types in topics if kind in types]
         usual = resolved(usual, base)
         return usual if usual in names or not names else names[0]
@@ -121,7 +122,7 @@ def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
     topic = values['topic'] or TOPICS[kind]
     others = [Input(Role.ODOMETRY, f'{base}/odom', needed=False)]
     if values.get('places', 'none') != 'none':
-        # Older releases take transforms only from /tf and /tf_static.
+        # Older releases read transforms only from /tf and /tf_static.
         static = [each for each in taken if each[0].endswith('static')]
         moving = [each for each in taken if each not in static]
         others += [

@@ -1,4 +1,4 @@
-"""Decides which stream of a source is played on which topic of the robots."""
+"""Maps the streams of a source to the robots' topics."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from swarm_consensus.protocols.values import value
 @value
 class Input:
     """
-    A topic on which a robot takes sensor data.
+    A topic on which a robot receives sensor data.
 
-    :param topic: its full name.
-    :param type: of the messages that a model needs; '': any type of the role will do.
-    :param needed: the node does not work without it.
+    :param topic: fully qualified topic name.
+    :param type: message type that a model needs; '' accepts any type with this role.
+    :param needed: whether the node requires this input.
     """
 
     role: Role
@@ -31,11 +31,11 @@ class Consumer:
     """
     An inference_node.
 
-    :param node: its full name.
+    :param node: fully qualified node name.
     :param sensor: the input of its model.
-    :param others: further inputs, such as the calibration, depth and transforms.
+    :param others: additional inputs, such as calibration, depth and transforms.
     :param detections: topic of its results; '' for a classifier.
-    :param sim_time: it takes its time from /clock.
+    :param sim_time: whether the node uses /clock.
     """
 
     robot: str
@@ -47,7 +47,7 @@ class Consumer:
 
     @property
     def namespace(self) -> str:
-        """Return the namespace of the node, without a slash at the end."""
+        """Return the node's namespace without a trailing slash."""
         return self.node.rpartition('/')[0]
 
 
@@ -63,11 +63,11 @@ class Route:
 @value
 class Plan:
     """
-    What is played.
+    The streams to play and their destinations.
 
-    :param routes: the first is the input of a model.
-    :param consumers: those whose model gets data.
-    :param warnings: inputs that get nothing, and why.
+    :param routes: routes to play; the first is the input of a model.
+    :param consumers: inference nodes whose model receives data.
+    :param warnings: inputs that receive no data, with the reason.
     """
 
     routes: tuple[Route, ...]
@@ -82,7 +82,7 @@ def resolved(topic: str, namespace: str) -> str:
 
 def parse_choices(words: Sequence[str], streams: Sequence[Stream]) -> list[tuple[Stream, str]]:
     """
-    Return the stream and the target of each `FROM` or `FROM:=TO`; '' without a target.
+    Parse each `FROM` or `FROM:=TO` into (stream, target); the target may be ''.
 
     :raises FeedError: the source has no such topic.
     """
@@ -105,7 +105,7 @@ def plan(
     """
     Find a stream for each input.
 
-    :param choices: of `parse_choices`.
+    :param choices: result of `parse_choices`.
     :param publisher_of: returns a node that already publishes on a topic, or ''.
     :raises FeedError: no model would get data, or its input is ambiguous or in use.
     """
@@ -162,10 +162,10 @@ def _candidates(
     sensor: Stream | None,
     preferred: Sequence[Stream],
 ) -> list[Stream]:
-    """Return the streams that fit an input best; `sensor` is the one that the model gets."""
+    """Return the streams that best match an input; `sensor` is the model's stream."""
     found = [stream for stream in streams if stream.role is wanted.role]
     if wanted.role is Role.CAMERA_INFO and sensor is not None:
-        # The calibration of another camera would give wrong places without an error.
+        # Another camera's calibration would silently give wrong positions.
         own = beside(sensor.name, 'camera_info')
         found = [stream for stream in found if stream.name == own or stream in preferred]
 
@@ -188,7 +188,7 @@ def _candidates(
 
 
 def _problem(wanted: Input, found: Sequence[Stream], publisher: str) -> str:
-    """Return why an input cannot be fed; '' if it can."""
+    """Return why an input cannot be fed, or '' if it can."""
     if not found:
         return f'the source has no {wanted.role.value} for {wanted.topic}'
     if len(found) > 1:

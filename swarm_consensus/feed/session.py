@@ -1,4 +1,4 @@
-"""The ROS node of `swarm feed`. Its callbacks run in the caller's thread, while that waits."""
+"""The ROS node of `swarm feed`. Its callbacks run in the calling thread during `wait`."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ POLL_S = 0.05
 
 class Session:
     """
-    A node and its executor; a context manager.
+    Context manager for a node and its executor.
 
-    :param check: called while waiting; it ends the wait by raising.
+    :param check: called while waiting; may raise to abort the wait.
     """
 
     def __init__(self, check: Callable[[], None] = lambda: None) -> None:

@@ -35,7 +35,7 @@ class Stream:
     """
     A topic of a recording, or the images of another source.
 
-    :param type: of its messages, such as `sensor_msgs/msg/Image`.
+    :param type: message type, such as `sensor_msgs/msg/Image`.
     """
 
     name: str
@@ -48,9 +48,9 @@ class Item:
     """
     One message of a source.
 
-    :param time_ns: when it is due, from the start of the source.
-    :param origin_ns: the start of the source on the clock of the message's stamps. None: the
-        message has no stamps, and gets the time of its publication.
+    :param time_ns: playback time, relative to the start of the source.
+    :param origin_ns: start of the source on the clock of the message's stamps; None if the message
+        is stamped when published.
     """
 
     stream: str
@@ -61,9 +61,9 @@ class Item:
 
 class Source(Protocol):
     """
-    Sensor data that can be played, also repeatedly.
+    Sensor data that can be played one or more times.
 
-    :ivar duration_ns: None if it is unknown, or the source has no end.
+    :ivar duration_ns: duration, or None if it is unknown or the source is endless.
     """
 
     streams: Sequence[Stream]

@@ -1,4 +1,4 @@
-"""Video files and webcams as sources, and the video that is written; with PyAV (FFmpeg)."""
+"""Video file and webcam sources and video output, using PyAV (FFmpeg)."""
 
 from __future__ import annotations
 
@@ -44,10 +44,10 @@ def _opened(name: str, device: str | None = None) -> Iterator[InputContainer]:
 
 
 def _upright(frame: av.VideoFrame, reformatter: VideoReformatter) -> NDArray[np.uint8]:
-    # PyAV's default reformatter is thread-local. A process that the supervisor forks would free
-    # it, and wait for ever for its worker threads.
+    # PyAV's default reformatter is thread-local. A process forked by the supervisor would free it
+    # and wait forever for its worker threads.
     rgb = np.asarray(reformatter.reformat(frame, format='rgb24').to_ndarray(), np.uint8)
-    # Phones store the image as the sensor took it, together with the angle to turn it by.
+    # Phones store the image in sensor orientation, along with a rotation angle.
     return np.rot90(rgb, round(frame.rotation / 90))
 
 
@@ -55,7 +55,7 @@ class VideoFile:
     """Plays the first video stream of a file; see `Source`."""
 
     def __init__(self, path: Path) -> None:
-        # FFmpeg takes a relative name with a colon for a URL.
+        # FFmpeg treats a relative name with a colon as a URL.
         self._name = str(path.absolute())
         self.streams: Sequence[Stream] = [Stream(str(path), IMAGE, Role.IMAGE)]
         self.duration_ns: int | None = None
@@ -93,7 +93,7 @@ class Webcam:
     """
     Plays the newest image of a camera; see `Source`.
 
-    :param device: the input device of FFmpeg that opens `name`.
+    :param device: FFmpeg input device that opens `name`.
     """
 
     def __init__(self, name: str, device: str = 'v4l2') -> None:
@@ -103,11 +103,12 @@ class Webcam:
         self._changed = threading.Condition()
         self._newest: av.VideoFrame | FeedError | None = None
         with _opened(name, device):
-            pass  # A wrong device is reported before robots are looked for.
+            pass  # Report an invalid device before discovering robots.
 
     def items(self, streams: Sequence[str]) -> Iterator[Item]:
         """See Source."""
-        # The driver queues images. A thread drains it, so that a slow consumer gets no old ones.
+        # The driver queues images. A thread drains the queue, so a slow consumer gets no stale
+        # ones.
         stop = threading.Event()
         thread = threading.Thread(target=self._capture, args=(stop,), name='webcam', daemon=True)
         thread.start()
@@ -153,16 +154,16 @@ def check_output(path: Path, source: Path) -> None:
         raise FeedError(f'{path} is the source; give the output another name')
     if not path.absolute().parent.is_dir():
         raise FeedError(f'{path} cannot be written: there is no directory {path.parent}')
-    # The encoder opens the file only after many frames, which may take long.
+    # Check now, because the encoder opens the file only after many frames.
     if path.is_dir() or not os.access(path if path.exists() else path.parent, os.W_OK):
         raise FeedError(f'{path} cannot be written: it is a directory, or permission is denied')
 
 
 class VideoWriter:
     """
-    Writes images with their times. The file is created with the first one, and has its size.
+    Writer for timestamped images. The first image creates the file and sets its size.
 
-    :ivar frames: how many were written.
+    :ivar frames: number of frames written.
     """
 
     def __init__(self, path: Path) -> None:

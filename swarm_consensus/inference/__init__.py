@@ -1,7 +1,7 @@
 """
-From a sensor's data to calibrated log-likelihoods: pre-processing, onnxruntime, post-processing.
+Inference from sensor data to calibrated log-likelihoods, using onnxruntime.
 
-Rules of this room: no ROS; numpy, onnxruntime and, for compressed pictures, Pillow. Everything
-that can be checked is checked when a model is loaded, with an error that says which parameter to
-change; what a sensor sends wrongly is a FrameError, to be counted and dropped.
+This package does not use ROS, only numpy, onnxruntime and, for compressed images, Pillow. Models
+are validated at load time, with errors that name the parameter to change. Invalid sensor data
+raises FrameError, so that the frame is counted and dropped.
 """

@@ -1,8 +1,8 @@
 """
-From parameters to a model that may run: built, warmed up, tried, and only then handed over.
+Adoption of new parameters: build, warm up and evaluate a model before it is used.
 
-Everything here may take seconds. It belongs in a thread of its own, beside the one that runs the
-model in use, which it does not touch.
+These operations may take seconds. Run them in a separate thread; they do not touch the active
+model.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from swarm_consensus.protocols.values import value
 @value
 class Attempt:
     """
-    What came of trying parameters.
+    Result of evaluating new parameters.
 
-    :param model: ready to run; None where it was refused.
-    :param reason: why; '' where it was not.
-    :param vector: the parameters, shape (count,); None where they could not be read.
-    :param parameters_hash: name of the parameters (`architecture.digest`), hex.
-    :param score: on the held-out batch; None where there is none, or it did not come so far.
-    :param before: the same of the model in use.
+    :param model: model that is ready to run; None if it was refused.
+    :param reason: reason for the refusal; '' if it was accepted.
+    :param vector: the parameters, shape (count,); None if they could not be read.
+    :param parameters_hash: hex hash of the parameters (`architecture.digest`).
+    :param score: score on the held-out batch; None without a batch or after an earlier failure.
+    :param before: score of the active model.
     """
 
     model: Network | None
@@ -44,11 +44,11 @@ class Attempt:
 
 class Adoption:
     """
-    Tries parameters in the graph of one model file; in one thread at a time.
+    Evaluator for new parameters in the graph of one model file; not thread-safe.
 
-    :param held_out: .npz of the batch for trials; '' for none: a model then only has to run.
-    :param margin: by how much the accuracy may be lower than that of the model in use, 0..1.
-    :raises ModelError: the model cannot be taken apart, or the batch does not fit it.
+    :param held_out: .npz file of the evaluation batch; with '', a model only has to run.
+    :param margin: allowed accuracy drop relative to the active model, 0..1.
+    :raises ModelError: the model cannot be parsed, or the batch does not fit it.
     """
 
     def __init__(self, spec: Spec, held_out: str, margin: float) -> None:
@@ -59,21 +59,21 @@ class Adoption:
         self._vector = self._blueprint.vector
         self._score: Score | None = None
         if held_out:
-            # A second one: the model in use may be at work.
+            # Load a second instance, because the active model may be running.
             original = Model(spec)
             self._held_out = load_held_out(Path(held_out).expanduser().absolute(), original)
             self._score = score(original, self._held_out)
 
     @property
     def architecture_hash(self) -> str:
-        """Return the hash of the architecture of the model."""
+        """Return the hash of the model's architecture."""
         return self._blueprint.architecture.hash
 
     def read(self, file: str) -> Vector:
         """
-        Read parameters from a .npz file: an array for each initializer, by its name.
+        Read parameters from a .npz file with one array per initializer name.
 
-        Those that are not in it stay as they are in use.
+        Missing initializers keep their current values.
 
         :raises ParametersError: the file cannot be read, or does not fit the architecture.
         """
@@ -86,9 +86,9 @@ class Adoption:
 
     def attempt(self, file: str, parameters_hash: str = '') -> Attempt:
         """
-        Try the parameters of a file.
+        Evaluate the parameters in a file.
 
-        :param parameters_hash: that they must have, hex; '': any.
+        :param parameters_hash: expected hex hash; '' accepts any.
         """
         vector, found = None, ''
         try:
@@ -107,7 +107,7 @@ class Adoption:
         return Attempt(None if reason else model, reason, vector, found, new, self._score)
 
     def adopted(self, attempt: Attempt) -> None:
-        """Take note that the model of an attempt is in use from now on."""
+        """Record that an attempt's model is now active."""
         assert attempt.model is not None and attempt.vector is not None
         self._vector = attempt.vector
         self._score = attempt.score

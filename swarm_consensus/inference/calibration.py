@@ -1,5 +1,5 @@
 """
-Fits the temperature of a classifier on examples that it was not trained on.
+Temperature scaling of a classifier on held-out examples.
 
 The temperature minimises the mean negative log-likelihood of the true labels (Guo et al., ICML
 2017, section 4.2). With b = 1 / temperature the loss is convex in b, so its derivative has at most
@@ -16,8 +16,8 @@ from numpy.typing import ArrayLike, NDArray
 from swarm_consensus.inference.likelihood import log_softmax
 from swarm_consensus.protocols.values import value
 
-# Beyond these a model is as good as deaf or as good as certain, and the examples are too few or
-# too well separated to say more.
+# Beyond these limits a model is effectively uniform or certain, and the examples are too few or too
+# well separated to refine the estimate.
 TEMPERATURE_MIN = 0.01
 TEMPERATURE_MAX = 100.0
 STEPS_MAX = 100
@@ -27,13 +27,13 @@ TOLERANCE = 1e-10
 @value
 class Calibration:
     """
-    What was found.
+    Result of a temperature fit.
 
-    :param temperature: best one, within TEMPERATURE_MIN..TEMPERATURE_MAX.
+    :param temperature: best temperature, within TEMPERATURE_MIN..TEMPERATURE_MAX.
     :param loss_before: mean negative log-likelihood at temperature 1, nats.
-    :param loss_after: the same at the best temperature, nats.
+    :param loss_after: mean negative log-likelihood at the best temperature, nats.
     :param error_before: expected calibration error at temperature 1, 0..1.
-    :param error_after: the same at the best temperature.
+    :param error_after: expected calibration error at the best temperature.
     """
 
     temperature: float
@@ -45,11 +45,11 @@ class Calibration:
 
 def fit_temperature(logits: ArrayLike, labels: ArrayLike) -> Calibration:
     """
-    Find the temperature under which the model is as sure as it is right.
+    Find the temperature at which the model's confidence matches its accuracy.
 
-    :param logits: shape (examples, labels); log-probabilities will do as well.
+    :param logits: shape (examples, labels); log-probabilities also work.
     :param labels: shape (examples,), index of the true label of each example.
-    :raises ValueError: shapes do not fit, no examples, non-finite logits, label out of range.
+    :raises ValueError: mismatched shapes, no examples, non-finite logits or a label out of range.
     """
     values = np.asarray(logits, np.float64)
     truth = np.asarray(labels)
@@ -82,7 +82,7 @@ def fit_temperature(logits: ArrayLike, labels: ArrayLike) -> Calibration:
 def negative_log_likelihood(
     logits: NDArray[np.float64], labels: NDArray[np.integer], temperature: float
 ) -> float:
-    """Mean negative log-likelihood of the true labels, nats; shapes as in `fit_temperature`."""
+    """Return the true labels' mean negative log-likelihood in nats; see `fit_temperature`."""
     log_p = log_softmax(np.asarray(logits, np.float64) / temperature)
     return float(-log_p[np.arange(len(labels)), labels].mean())
 
@@ -91,7 +91,7 @@ def expected_calibration_error(
     logits: NDArray[np.float64], labels: NDArray[np.integer], temperature: float, bins: int = 15
 ) -> float:
     """
-    Mean gap between confidence and accuracy over bins of confidence (Naeini et al., AAAI 2015).
+    Return the mean binned gap between confidence and accuracy (Naeini et al., AAAI 2015).
 
     :param bins: number of bins of equal width over 0..1.
     """
@@ -107,7 +107,7 @@ def expected_calibration_error(
 def _derivatives(
     logits: NDArray[np.float64], labels: NDArray[np.integer], b: float
 ) -> tuple[float, float]:
-    """First and second derivative of the mean loss in log b, at b."""
+    """Return the first and second derivatives of the mean loss in log b, at b."""
     p = np.exp(log_softmax(logits * b))
     expected = (p * logits).sum(axis=1)
     variance = (p * logits**2).sum(axis=1) - expected**2

@@ -1,4 +1,4 @@
-"""Decodes JPEG and PNG, with the size checked before a pixel of it is unpacked."""
+"""JPEG and PNG decoding that checks the image size before decompressing."""
 
 from __future__ import annotations
 
@@ -16,11 +16,12 @@ FORMATS = ('JPEG', 'PNG')
 
 def decode(data: Buffer, pixels_max: int) -> Pixels:
     """
-    Decode a compressed picture to 8-bit gray, 16-bit gray or RGB.
+    Decode a compressed image to 8-bit gray, 16-bit gray or RGB.
 
     :param data: the bytes of a JPEG or PNG file.
-    :param pixels_max: larger pictures are refused unread: a few bytes can claim any size.
-    :raises FrameError: another format, broken, truncated or too large.
+    :param pixels_max: larger images are rejected before decoding, since a tiny file can claim any
+        size.
+    :raises FrameError: the image has another format, or is corrupt, truncated or too large.
     """
     try:
         with Image.open(io.BytesIO(data), formats=FORMATS) as image:
@@ -39,5 +40,5 @@ def decode(data: Buffer, pixels_max: int) -> Pixels:
     except FrameError:
         raise
     except Exception as error:
-        # Pillow's decoders raise many kinds of errors on what is no picture; each means the same.
+        # Pillow's decoders raise many different exception types for invalid data.
         raise FrameError(f'no JPEG or PNG that can be decoded: {error}') from error

@@ -1,8 +1,8 @@
 """
-Whether a model will serve, found out with no robot and no camera.
+Model check that needs no robot and no camera.
 
-It is loaded as inference_node loads it, and run on made-up input. What comes out says nothing of
-how good the model is, but it shows what kind of numbers it answers with.
+The model is loaded as in inference_node and run on random input. This does not measure its quality,
+but it shows what kind of values it outputs.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits
 from swarm_consensus.inference.model import Model
 from swarm_consensus.inference.spec import OutputKind
 
-# One answer may sum to 1 by chance.
+# A single output may sum to 1 by chance.
 RUNS = 3
 
 
 def dry_run(model: Model) -> str:
     """
-    Run a classifier on made-up input.
+    Run a classifier on random input.
 
-    :returns: what looks wrong though the node would run; '' where nothing does.
-    :raises ModelError: it cannot serve; says what to change.
+    :returns: a warning about a non-fatal problem, or ''.
+    :raises ModelError: the model is unusable; the message suggests a fix.
     """
     spec = model.spec
     source = model.preprocessor.buffer
@@ -48,7 +48,7 @@ def dry_run(model: Model) -> str:
 
 
 def _doubt(answers: NDArray[Any], kind: OutputKind) -> str:
-    """Return why answers are rather not of the declared kind; '' where they may be."""
+    """Return why the outputs are probably not of the declared kind, or ''."""
     if kind not in (OutputKind.LOGITS, OutputKind.SCORES):
         return ''
     if answers.min() < 0.0 or answers.max() > 1.0 or not answers.any():

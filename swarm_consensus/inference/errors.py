@@ -1,4 +1,4 @@
-"""The errors of this room: what the user must change, and what a frame or a model did wrong."""
+"""Inference errors for invalid configuration, invalid frames and invalid model outputs."""
 
 from __future__ import annotations
 
@@ -6,29 +6,29 @@ ERROR_CHARACTERS_MAX = 400
 
 
 class ModelError(Exception):
-    """The model, or what is declared about it, cannot be used; the text says what to change."""
+    """The model or its settings are invalid; the message suggests a fix."""
 
 
 def with_model(error: ModelError, model: str) -> str:
-    """Return what is wrong together with the file of the model, where the text lacks it."""
+    """Return the error message, prefixed with the model file unless it names it already."""
     text = str(error)
     return text if model in text else f'model {model}: {text}'
 
 
 class FrameError(Exception):
-    """One frame of sensor data cannot be used: drop it and go on."""
+    """A frame of sensor data is invalid; drop it and continue."""
 
 
 class NonFiniteOutputError(Exception):
-    """The model answered with nan or infinity: drop the answer and go on."""
+    """The model output contains NaN or infinity; drop it and continue."""
 
 
 class InvalidOutputError(Exception):
-    """The model answered with something other than the declared kind of output."""
+    """The model output is not of the declared kind."""
 
 
 def describe_error(error: BaseException) -> str:
-    """Shorten an error of a library to one readable line."""
+    """Shorten a library's error to one readable line."""
     text = ' '.join(str(error).split())
     if len(text) > ERROR_CHARACTERS_MAX:
         text = text[:ERROR_CHARACTERS_MAX] + ' ...'

@@ -1,7 +1,7 @@
 """
 Completes the settings of a classifier or detector from what its exporter recorded.
 
-The user's parameters come first, then the metadata of the ONNX file, then the files beside it.
+User parameters take precedence over the ONNX metadata, and that over adjacent files.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ def find_metadata(
     model: Path, properties: Mapping[str, str], task: Task, needs_labels: bool
 ) -> Metadata:
     """
-    Return what is recorded about a model, in its file or beside it.
+    Return a model's metadata, from the model file or the files next to it.
 
     :param properties: the metadata of the ONNX file.
-    :param needs_labels: the user gives no labels, so labels.txt is read if nothing else has them.
+    :param needs_labels: whether to fall back to labels.txt because the user gives no labels.
     :raises ModelError: one of these sources is invalid.
     """
     metadata = read_metadata(properties)
@@ -45,9 +45,9 @@ def find_metadata(
 
 def classifier_labels(model: Path) -> tuple[str, ...]:
     """
-    Return the recorded labels of a classifier without starting it; () if there are none.
+    Return a classifier's recorded labels without running it, or () if there are none.
 
-    :raises ModelError: the model or a file beside it is invalid.
+    :raises ModelError: the model or a file next to it is invalid.
     """
     # This import is slow, and most swarm files give the labels themselves.
     import onnx
@@ -61,7 +61,7 @@ def classifier_labels(model: Path) -> tuple[str, ...]:
 
 
 def with_size(spec: Spec, declared: Sequence[Axis], metadata: Metadata) -> Spec:
-    """Fill in the input size where neither the model's input shape nor the user gives it."""
+    """Fill in the input size if neither the model's input shape nor the user sets it."""
     if len(declared) not in (3, 4) or spec.layout is Layout.FLAT:
         return spec
     height, width = declared[-2:] if spec.layout is Layout.NCHW else declared[-3:-1]
@@ -74,12 +74,11 @@ def with_size(spec: Spec, declared: Sequence[Axis], metadata: Metadata) -> Spec:
 
 def with_preprocessing(spec: Spec, metadata: Metadata, takes_bytes: bool) -> Spec:
     """
-    Fill in geometry, filter, colours and normalisation where the user leaves them open.
+    Fill in any unset geometry, filter, colour and normalisation settings.
 
-    Settings that only make sense together are taken together: `fit` with `crop`, and `scale` with
-    `mean` and `std`.
+    Related settings are applied as a group: `fit` with `crop`, and `scale` with `mean` and `std`.
 
-    :param takes_bytes: the input is uint8, so the model normalises by itself.
+    :param takes_bytes: whether the input is uint8, in which case the model normalises it.
     """
     if metadata.fit is not None and 'fit' in spec.auto and not spec.crop:
         spec = replace(spec, fit=metadata.fit, centre_crop=metadata.centre_crop)

@@ -1,8 +1,8 @@
 """
-Which pixels of a picture in memory go where in the model's input: worked out once a geometry.
+Mapping from image pixels to the model input, computed once per image geometry.
 
-Crop, resize, colour order and layout together decide for one sampler, so that a picture is read
-once and nothing is moved that is not needed.
+Crop, resize, colour order and layout are combined into one sampler, so each image is read once and
+only the needed pixels are copied.
 """
 
 from __future__ import annotations
@@ -34,10 +34,10 @@ ANTIALIASED = {
 @value
 class Placement:
     """
-    Which part of a picture fills which part of the model's input, in pixels of each.
+    A region of an image and the region of the model input that it fills, in pixels.
 
-    :param top: of the part of the picture; with `left`, `rows` and `columns`.
-    :param to_top: of the part of the input; with `to_left`, `to_rows` and `to_columns`.
+    :param top: top of the image region; `left`, `rows` and `columns` complete it.
+    :param to_top: top of the input region; `to_left`, `to_rows` and `to_columns` complete it.
     """
 
     top: int
@@ -53,10 +53,10 @@ class Placement:
 @value
 class Gather:
     """
-    How pictures of one geometry are read.
+    Sampling plan for images of one geometry.
 
-    :param shape: of the planes that the sampler gives.
-    :param luma: weights by which three colour planes become one; () where nothing is mixed.
+    :param shape: shape of the planes that the sampler returns.
+    :param luma: weights that combine three colour planes into one; () if they are not combined.
     """
 
     sampler: Sampler
@@ -66,10 +66,10 @@ class Gather:
 
 def plan_gather(spec: Spec, geometry: Geometry, height: int, width: int) -> Gather:
     """
-    Choose the sampler for pictures of one geometry.
+    Choose the sampler for images of one geometry.
 
-    :param height: rows that the model wants.
-    :param width: columns that the model wants.
+    :param height: height of the model input.
+    :param width: width of the model input.
     """
     channels, luma = _channels(spec.color, geometry)
     channels_last = spec.layout is not Layout.NCHW and not luma
@@ -116,7 +116,7 @@ def crop_window(
     spec: Spec, rows: int, columns: int, height: int, width: int
 ) -> tuple[int, int, int, int]:
     """
-    Find the part of a picture that the model is to see, in whole pixels, at least one.
+    Return the image region that the model sees, in whole pixels and never empty.
 
     :return: top, left, rows, columns.
     """
@@ -137,7 +137,7 @@ def crop_window(
 
 
 def _crops_centre(spec: Spec) -> bool:
-    """Whether the image is a classifier's, cropped only as its library does."""
+    """Return whether this is a classifier input with only its library's centre crop."""
     whole = spec.task is Task.CLASSIFICATION and not spec.crop
     return whole and spec.fit in (Fit.CROP, Fit.STRETCH)
 
@@ -148,7 +148,8 @@ def _centre_box(
     """
     Return left, top, right and bottom of the part that a classifier's library keeps.
 
-    It resizes the whole image and then crops whole pixels, which are fractions of the original's.
+    The library resizes the image first and then crops whole pixels, so the bounds in the original
+    are fractional.
     """
     centre = spec.centre_crop
     down, across = height / rows / centre.fraction, width / columns / centre.fraction
@@ -168,9 +169,9 @@ def _centre_box(
 
 def place(spec: Spec, rows: int, columns: int, height: int, width: int) -> Placement:
     """
-    Find where a picture goes in the input of a model, in whole pixels.
+    Return where an image is placed in the model input, in whole pixels.
 
-    :param rows: of the picture, as `columns`; `height` and `width` are of the input.
+    :param rows: image height; `columns` is its width, and `height` and `width` are the input size.
     """
     window = crop_window(spec, rows, columns, height, width)
     if spec.fit not in (Fit.LETTERBOX, Fit.LETTERBOX_CORNER):
@@ -196,7 +197,7 @@ def _nearest(wanted: int, size: int) -> Indices:
 
 def _bilinear(wanted: int, size: int) -> tuple[Indices, Floats]:
     centres = np.clip((np.arange(wanted) + 0.5) * size / wanted - 0.5, 0, size - 1)
-    # The last tap may weigh 1 on its neighbour, so that every tap has a neighbour to its right.
+    # The last tap may give its neighbour weight 1, so that every tap has a right neighbour.
     first = np.minimum(centres.astype(np.intp), max(size - 2, 0))
     return first, (centres - first).astype(np.float32)
 
@@ -204,7 +205,7 @@ def _bilinear(wanted: int, size: int) -> tuple[Indices, Floats]:
 def _table(
     geometry: Geometry, channels: tuple[int, ...], y: Indices, x: Indices, shape: tuple[int, ...]
 ) -> Indices:
-    """Item index for each place of the planes."""
+    """Return the item index for each position in the planes."""
     base = y[:, None] * geometry.row + x * geometry.pixel
     offsets = np.asarray(channels, np.intp)
     if len(shape) == 2:
@@ -215,7 +216,7 @@ def _table(
 def _view(
     shape: tuple[int, ...], channels: tuple[int, ...], first: int, row: int, pixel: int
 ) -> Window | None:
-    """Planes as a view of pixels that lie evenly; None where there is no such view."""
+    """Return the planes as a strided view of the pixels, or None if that is impossible."""
     between = channels[1] - channels[0] if len(channels) > 1 else 1
     if len(shape) == 3:
         return Window(shape, first + channels[0], (between, row, pixel))
@@ -227,20 +228,20 @@ def _view(
 def _corners(
     weight_y: Floats, weight_x: Floats, geometry: Geometry
 ) -> tuple[tuple[int, Floats], ...]:
-    """Return the four pixels around each place, without those that weigh nothing anywhere."""
+    """Return the four neighbouring pixels of each position, omitting all-zero weights."""
     found = []
     for shift_y, share_y in ((0, 1 - weight_y), (geometry.row, weight_y)):
         for shift_x, share_x in ((0, 1 - weight_x), (geometry.pixel, weight_x)):
             weight = share_y * share_x
-            # Where a side is one pixel long or not resized, its neighbour weighs nothing (and
-            # may not even be there).
+            # If a side is one pixel long or not resized, the neighbour has weight 0 and may not
+            # exist.
             if weight.any():
                 found.append((shift_y + shift_x, weight))
     return tuple(found)
 
 
 def _channels(wanted: Color, geometry: Geometry) -> tuple[tuple[int, ...], tuple[float, ...]]:
-    """Offsets of the channels within a pixel, and the weights if they are to be mixed."""
+    """Return the channel offsets within a pixel, and the weights if they are combined."""
     given = geometry.color
     if given is Color.GRAY:
         return (0,) * wanted.channels, ()

@@ -1,5 +1,5 @@
 """
-The files that transformers and timm keep beside a model: its labels and its preprocessing.
+Label and preprocessing files that transformers and timm store next to a model.
 
 Their ONNX exports have no metadata of their own.
 """
@@ -41,10 +41,10 @@ _FILTERS = {
     **dict.fromkeys((1, 3, 'lanczos', 'bicubic'), Resize.BICUBIC_ANTIALIAS),
 }
 _TIMM_FITS = {'center': Fit.CROP, 'squash': Fit.STRETCH, 'border': Fit.LETTERBOX}
-# Old configurations give `size` as one number. These processors mean a square by it even though
-# they crop afterwards; the others that crop mean the shorter side.
+# Old configurations give `size` as one number. For these processors it means a square, even though
+# they crop afterwards; for other cropping processors it is the shorter side.
 _SQUARE_PROCESSORS = ('beit', 'deit')
-# ConvNeXt's processor, which ResNet also uses, does not crop from this size on.
+# ConvNeXt's processor, which ResNet also uses, does not crop at this size or above.
 _CONVNEXT_UNCROPPED = 384
 
 
@@ -58,9 +58,9 @@ def hub_directory(model: Path) -> Path:
 
 def with_files_beside(metadata: Metadata, model: Path, task: Task) -> Metadata:
     """
-    Add what the files of transformers or timm beside a model say.
+    Add the settings from the transformers or timm files next to a model.
 
-    :raises ModelError: a file about the preprocessing is invalid.
+    :raises ModelError: a preprocessing file is invalid.
     """
     directory = hub_directory(model)
     config = _read(directory / CONFIG)
@@ -95,7 +95,7 @@ def with_files_beside(metadata: Metadata, model: Path, task: Task) -> Metadata:
 
 
 def _read(path: Path) -> Any:
-    """Return the content of a JSON file; None if it is missing or invalid."""
+    """Return the content of a JSON file, or None if it is missing or invalid."""
     try:
         if not path.is_file() or path.stat().st_size > BYTES_MAX:
             return None
@@ -144,7 +144,7 @@ def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: Task
 
 
 def _classifier_size(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
-    """Add the input size, and which centred part of an image fills the input."""
+    """Add the input size and the centre crop of a classifier."""
     size, share = config['size'], config.get('crop_pct')
     crop = config.get('crop_size') if config.get('do_center_crop', True) else None
     processor = str(config.get('image_processor_type') or config.get('feature_extractor_type'))
@@ -178,7 +178,7 @@ def _side(number: Any) -> int:
 
 
 def _fraction(side: int, share: float) -> float:
-    """Return the exact share of a centre crop: the libraries resize to whole pixels first."""
+    """Return the exact centre crop fraction; the libraries resize to whole pixels first."""
     if share <= 0:
         raise ValueError(share)
     return side / max(side, math.floor(side / share))

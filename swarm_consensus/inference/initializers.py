@@ -1,8 +1,8 @@
 """
-An ONNX model as a graph and its parameters: read them, and make the model with other ones.
+Reading and replacing the parameters of an ONNX model.
 
-The parameters are the initializers of the graph that hold floating point. Integers (shapes, axes,
-indices) belong to the graph and stay as they are, as do initializers of graphs within the graph.
+The parameters are the graph's floating-point initializers. Integer initializers (shapes, axes,
+indices) and those of subgraphs are left unchanged.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _TYPES = {onnx.helper.np_dtype_to_tensor_dtype(np.dtype(name)): name for name in
 
 class Blueprint:
     """
-    A model file, taken apart; not for two threads at once.
+    A model file split into graph and parameters; not thread-safe.
 
-    :param path: of the ONNX file; weights that it keeps in files beside it are read too.
-    :ivar architecture: of its parameters, in the order of the graph.
-    :ivar vector: their values, shape (architecture.count,).
+    :param path: path of the ONNX file; external weight files are also read.
+    :ivar architecture: names, shapes and types of the parameters, in graph order.
+    :ivar vector: parameter values, shape (architecture.count,).
     :raises ModelError: the file cannot be read, or has no parameters that can be exchanged.
     """
 
@@ -42,7 +42,7 @@ class Blueprint:
             raise ModelError(
                 f'model {path} cannot be taken apart: {describe_error(error)}'
             ) from error
-        # A tensor without numbers has nothing to exchange.
+        # Skip empty tensors.
         self._initializers = [
             each
             for each in self._model.graph.initializer
@@ -63,9 +63,9 @@ class Blueprint:
 
     def build(self, vector: Vector) -> bytes:
         """
-        Return the ONNX file of the same graph with other parameters.
+        Return the serialized ONNX model with the given parameters.
 
-        :raises ParametersError: they do not fit the architecture.
+        :raises ParametersError: the parameters do not fit the architecture.
         """
         arrays = self.architecture.split(vector)
         for each in self._initializers:

@@ -1,4 +1,4 @@
-"""Lists of labels: how files write them, duplicates, background classes, and selecting some."""
+"""Label lists: file formats, duplicates, background classes and class selection."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def read_label_file(path: Path) -> list[str]:
     """
     Return the labels of a text file with one label per line, or of a `.json` file.
 
-    :raises ValueError: with what is wrong with the file.
+    :raises ValueError: the file is invalid; the message says why.
     """
     if path.stat().st_size > FILE_BYTES_MAX:
         raise ValueError(f'{path} has more than {FILE_BYTES_MAX} bytes, which is no list of labels')
@@ -95,7 +95,7 @@ def published_classes(labels: Sequence[str], wanted: Sequence[str]) -> list[int]
     """
     Return the classes that a detector publishes.
 
-    :param wanted: the parameter `classes`; empty: all but the background.
+    :param wanted: the `classes` parameter; empty means all except the background.
     :raises ModelError: a wanted name is not the label of an object class.
     """
     background = background_classes(labels)
@@ -122,6 +122,6 @@ def _why_not(name: str, labels: Sequence[str], objects: Mapping[int, str]) -> st
 
 
 def abridged(labels: Sequence[str]) -> str:
-    """Return the first labels for people, and how many more there are."""
+    """Format the first few labels and the number of remaining ones."""
     more = len(labels) - _SHOWN_MAX
     return ', '.join(labels[:_SHOWN_MAX]) + (f' and {more} more' if more > 0 else '')

@@ -1,14 +1,14 @@
 """
-From what a model answers to calibrated log-likelihoods.
+Conversion of model outputs to calibrated log-likelihoods.
 
-A classifier answers with a posterior p(label | frame) under the label frequencies of its training.
-Dividing the logits by a temperature calibrates it (Guo et al., On Calibration of Modern Neural
-Networks, ICML 2017, section 4); dividing by those frequencies leaves the likelihood of the frame
-up to a factor, which is what several robots' evidence is fused from.
+A classifier outputs a posterior p(label | frame) under its training label frequencies. Dividing the
+logits by a temperature calibrates it (Guo et al., On Calibration of Modern Neural Networks, ICML
+2017, section 4). Dividing by the frequencies gives the frame's likelihood up to a constant factor,
+which is what robots fuse.
 
-Scores are posteriors of each label by itself, s_k = p(label k | frame) against its absence. Where
-they are independent of each other given the frame, and exactly one label is true, its probability
-is proportional to s_k * prod_{j != k} (1 - s_j), and so to the odds s_k / (1 - s_k).
+Scores are per-label posteriors, s_k = p(label k | frame) against the label's absence. If they are
+independent given the frame and exactly one label is true, its probability is proportional to s_k *
+prod_{j != k} (1 - s_j), and thus to the odds s_k / (1 - s_k).
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from numpy.typing import NDArray
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.spec import OutputKind
 
-# How far probabilities may be from summing to 1. Half precision with a thousand labels stays
-# below this; logits that were declared as probabilities do not.
+# Tolerance for probabilities summing to 1. Half precision with a thousand labels stays within it;
+# logits declared as probabilities do not.
 SUM_TOLERANCE = 0.02
-# Stands in for a probability of 0 before the logarithm: finite at any sensible temperature.
+# Replaces a probability of 0 so that its logarithm is finite at any sensible temperature.
 PROBABILITY_MIN = 1e-30
-# How near to 0 and 1 a score is believed: single precision tells no more of 1.
+# Scores are clamped this far from 0 and 1, the resolution of single precision near 1.
 SCORE_MARGIN = 1e-7
 
 
@@ -43,15 +43,15 @@ def log_softmax(logits: NDArray[np.float64]) -> NDArray[np.float64]:
 
 def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
     """
-    Turn a model's answer into logits.
+    Convert a model's output to logits.
 
     :param output: shape (labels,).
-    :raises NonFiniteOutputError: nan, or an infinity that is not the logarithm of 0.
+    :raises NonFiniteOutputError: the output has NaN, or an infinity that is not log(0).
     :raises InvalidOutputError: the numbers are not of the declared kind.
     """
     values = np.asarray(output, np.float64).reshape(-1)
     if kind is OutputKind.LOG_PROBABILITIES:
-        # The logarithm of a probability of 0 is meant.
+        # -inf means a probability of 0.
         values = np.where(np.isneginf(values), np.log(PROBABILITY_MIN), values)
     if not np.isfinite(values).all():
         raise NonFiniteOutputError('the model answered with nan or infinity')
@@ -63,7 +63,7 @@ def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
         probabilities = values
         values = np.log(np.maximum(probabilities, PROBABILITY_MIN))
     else:
-        # Far above 0 there is no probability, and exp would overflow.
+        # Values far above 0 are invalid anyway, and exp would overflow.
         probabilities = np.exp(np.minimum(values, 100.0))
     total, lowest = float(probabilities.sum()), float(probabilities.min())
     if lowest < -SUM_TOLERANCE or abs(total - 1.0) > SUM_TOLERANCE:
@@ -96,9 +96,9 @@ class LikelihoodRule:
     """
     Temperature, prior and floor of one model; the temperature may change at any time.
 
-    :param temperature: logits are divided by it, > 0; above 1 makes the model less sure.
-    :param prior: frequency of each label in training; empty: all alike.
-    :param floor: smallest log-likelihood given to a label, < 0: no robot can veto for good.
+    :param temperature: divisor of the logits, > 0; values above 1 reduce the confidence.
+    :param prior: frequency of each label in training; empty means uniform.
+    :param floor: minimum log-likelihood of a label, < 0, so that no robot has a permanent veto.
     """
 
     def __init__(
@@ -118,17 +118,17 @@ class LikelihoodRule:
             shares /= shares.sum()
             self._log_prior = np.log(shares)
             if kind is OutputKind.SCORES:
-                # What is divided out of odds are odds.
+                # Scores become odds, so convert the prior to odds too.
                 self._log_prior -= np.log1p(-shares)
 
     def apply(self, output: NDArray[Any]) -> NDArray[np.float32]:
         """
-        Work out the log-likelihoods of one frame, scaled so that their exponentials sum to 1.
+        Return the log-likelihoods of one frame, normalised so their exponentials sum to 1.
 
-        :param output: what the model answered, shape (labels,).
+        :param output: model output, shape (labels,).
         :return: shape (labels,), every value finite and at least the floor.
-        :raises NonFiniteOutputError: nan or infinity in the answer.
-        :raises InvalidOutputError: the answer is not of the declared kind.
+        :raises NonFiniteOutputError: the output contains NaN or infinity.
+        :raises InvalidOutputError: the output is not of the declared kind.
         """
         logits = as_logits(output, self.kind)
         likelihood = log_softmax(logits / self.temperature)

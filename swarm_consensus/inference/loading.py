@@ -1,4 +1,4 @@
-"""Loads a model as the task that is declared for it needs it."""
+"""Loads a model according to its declared task."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def load(spec: Spec, content: bytes | None = None) -> Network:
     Load a classifier or a detector.
 
     :param content: as for `Model`.
-    :raises ModelError: with what is wrong and which parameter to change.
+    :raises ModelError: describes the problem and which parameter to change.
     """
     if spec.task is Task.CLASSIFICATION:
         return Model(spec, content)

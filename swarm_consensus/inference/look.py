@@ -1,4 +1,4 @@
-"""What a model sees in one picture, told to people."""
+"""Human-readable description of a model's results for one image."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.model import Model
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 
-# Of a classifier.
+# Maximum number of classifier labels to show.
 LABELS_TOLD_MAX = 3
 
 
 def look(network: Network, picture: bytes, temperature: float, thresholds: Thresholds) -> list[str]:
     """
-    Run a model on a picture, and return what it sees there, a line for each thing.
+    Run a model on an image and return one line per result.
 
     :param picture: JPEG or PNG.
-    :param temperature: for a classifier.
-    :param thresholds: for a detector.
-    :raises FrameError: it is no picture that the model can take.
-    :raises NonFiniteOutputError: the model answers with what are no numbers.
-    :raises InvalidOutputError: its answer is not of the declared kind.
+    :param temperature: used only by a classifier.
+    :param thresholds: used only by a detector.
+    :raises FrameError: the image is invalid for this model.
+    :raises NonFiniteOutputError: the output contains NaN or infinity.
+    :raises InvalidOutputError: the output is not of the declared kind.
     """
     preprocessor = network.preprocessor
     if not isinstance(preprocessor, ImagePreprocessor):

@@ -24,11 +24,11 @@ CLASSES_MAX = 100_000
 @value
 class PixelRange:
     """
-    What becomes of pixels before a network sees them.
+    Normalisation of pixel values for a network.
 
-    :param brightest: what the brightest is made.
-    :param mean: subtracted after that; empty: nothing.
-    :param std: divided by in the end; empty: by nothing.
+    :param brightest: value that the brightest pixel is scaled to.
+    :param mean: subtracted after scaling; empty skips this step.
+    :param std: final divisor; empty skips this step.
     """
 
     brightest: float
@@ -47,20 +47,20 @@ IMAGENET = PixelRange(1.0, (0.485, 0.456, 0.406), (0.229, 0.224, 0.225))
 @value
 class Metadata:
     """
-    What is recorded about a model; empty, 0 or None where nothing is.
+    Metadata of a model; missing fields are empty, 0 or None.
 
-    :param labels: names of the classes, by their numbers.
-    :param height: of the picture that the network was exported for, in px, like `width`.
-    :param task: for which the network was trained.
-    :param network: name of it, or of its family, in lower case.
+    :param labels: class names, by class index.
+    :param height: input height at export, in px; `width` is the input width.
+    :param task: task that the network was trained for.
+    :param network: lower-case name of the network or its family.
     :param final: whether suppression is done in the network.
-    :param pads_corner: whether a picture lies in the upper left corner of the input.
-    :param cut_first: whether boxes end at the border of the picture before suppression.
-    :param multi_label: whether a box counts with each label above the threshold.
-    :param class_count: number of classes according to a file beside the model.
-    :param sides: how the input size follows the image, if the model leaves it free.
-    :param centre_crop: goes with `fit`.
-    :param sources: names of the files beside the model that were read.
+    :param pads_corner: whether the image is aligned to the upper left corner of the input.
+    :param cut_first: whether boxes are clipped to the image before suppression.
+    :param multi_label: whether a box is reported for every label above the threshold.
+    :param class_count: number of classes according to a file next to the model.
+    :param sides: how the input size follows the image, if the model does not fix it.
+    :param centre_crop: crop settings that accompany `fit`.
+    :param sources: names of the adjacent files that were read.
     """
 
     labels: tuple[str, ...] = ()
@@ -88,7 +88,7 @@ def read_metadata(properties: Mapping[str, str]) -> Metadata:
     """
     Read the properties of an ONNX file.
 
-    :raises ModelError: those of RF-DETR are invalid.
+    :raises ModelError: the RF-DETR metadata is invalid.
     """
     if RFDETR_KEY in properties:
         try:
@@ -141,7 +141,7 @@ def _from_yolo(properties: Mapping[str, str]) -> Metadata:
         task=properties.get('task', ''),
         network=(family or properties.get('description', '')).lower(),
         final=suppressed or _says_yes(properties, 'end2end') or _says_yes(properties, 'nms'),
-        # Only LibreYOLO names families.
+        # Only LibreYOLO records a model family.
         cut_first=bool(family),
         multi_label=family.startswith('yolo9'),
         activation=Activation.SIGMOID if family.startswith('rfdetr') else None,
@@ -167,7 +167,7 @@ def _says_yes(properties: Mapping[str, str], key: str) -> bool:
 
 
 def _read(text: str) -> Any:
-    """Return a value written in JSON or as Python writes it; None where it is neither."""
+    """Parse a JSON value or a Python literal; return None if the text is neither."""
     try:
         return json.loads(text)
     except (ValueError, RecursionError):

@@ -1,8 +1,8 @@
 """
-An ONNX model, checked against what is declared about it and ready to run.
+An ONNX model, validated against its settings and ready to run.
 
-Everything that can be wrong is found while loading, in the order in which a user would mend it:
-the file and its input (session.py), its output, and at last a few real runs.
+Loading runs all checks in the order in which a user would fix the problems: the file and its input
+(session.py), its output, and finally a few real runs.
 """
 
 from __future__ import annotations
@@ -44,11 +44,11 @@ class Model:
     """
     A loaded model with its preprocessor.
 
-    :param spec: what is declared; checked against the file.
-    :param content: of an ONNX file that takes the place of the one declared, made from it with
-        other parameters; None: that one itself.
-    :raises ModelError: with what is wrong and which parameter to change.
-    :ivar spec: completed from the metadata of the model and the files beside it.
+    :param spec: declared settings, which are checked against the file.
+    :param content: ONNX bytes with other parameters to use instead of the declared file; None uses
+        the file.
+    :raises ModelError: describes the problem and which parameter to change.
+    :ivar spec: the settings, completed from the model's metadata and the files next to it.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
@@ -70,17 +70,17 @@ class Model:
 
     @property
     def info(self) -> ModelInfo:
-        """Return what loading found out, with the providers that run the model now."""
+        """Return the model information, with the current execution providers."""
         return self._opened.refreshed(self._info)
 
     @property
     def has_metadata(self) -> bool:
-        """Whether the model or files beside it say anything about it."""
+        """Return whether the model or the files next to it provide metadata."""
         return bool(self._metadata.sources or self._metadata.labels)
 
     @property
     def description(self) -> str:
-        """Say in a few words how the model is understood."""
+        """Return a short description of how the model is interpreted."""
         spec = self.spec
         parts = [f'{len(spec.labels)} labels']
         if self.has_metadata:
@@ -90,17 +90,17 @@ class Model:
 
     def run(self) -> NDArray[Any]:
         """
-        Run the model on what the preprocessor holds; the interpreter is free meanwhile.
+        Run the model on the preprocessor's buffer; the GIL is released meanwhile.
 
-        :return: shape (labels,), the model's own answer.
-        :raises Exception: whatever onnxruntime raises; see `describe_error`.
+        :return: raw model output, shape (labels,).
+        :raises Exception: any onnxruntime error; see `describe_error`.
         """
-        # onnxruntime reads a contiguous array in place: nothing is copied on the way in.
+        # onnxruntime reads a contiguous array in place, so the input is not copied.
         (output,) = self._session.run(self._output_names, self._feed)
         return np.asarray(output).reshape(-1)
 
     def _warm_up(self) -> float:
-        """Run on zeros, so that the first frame finds memory and kernels ready."""
+        """Run on zeros to warm up memory and kernels before the first frame."""
         quickest = math.nan
         for _ in range(max(1, self.spec.warm_up_runs)):
             begun = time.perf_counter()
@@ -122,7 +122,7 @@ class Model:
 
 
 def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[str, ...]]:
-    """Return what is recorded about an image classifier, and where it contradicts the labels."""
+    """Return an image classifier's metadata, and warnings if it contradicts the labels."""
     if not spec.input.is_picture:
         return Metadata(), ()
     metadata = find_metadata(opened.path, opened.properties, spec.task, False)

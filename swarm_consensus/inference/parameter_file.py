@@ -1,8 +1,8 @@
 """
-Arrays by their names in a .npz, as NumPy writes it.
+Reading and writing named arrays in NumPy's .npz format.
 
-`numpy.savez` takes the names as keyword arguments, so it has none for a tensor called `file`; and
-what is read here came from somebody else.
+`numpy.savez` takes names as keyword arguments, so it cannot store a tensor named `file`. Files read
+here are untrusted.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def read_arrays(file: IO[bytes]) -> dict[str, NDArray[Any]]:
     """
     Read the arrays of a .npz.
 
-    :raises ParametersError: it is none, or holds objects, which are pickles and could be anything.
+    :raises ParametersError: the file is not a .npz, or contains pickled objects, which are unsafe.
     """
     try:
         with np.load(file, allow_pickle=False) as arrays:

@@ -1,9 +1,8 @@
 """
-A picture as it lies in memory, described and not copied unless its colours are still raw.
+Zero-copy view of an image in memory; only raw colour encodings are copied.
 
-`Pixels` says where in a flat buffer each channel of each pixel is, so that whoever resizes can
-gather exactly the numbers that are needed. Dimensions come from a message and are checked here
-before anything is read.
+`Pixels` locates each channel of each pixel in a flat buffer, so that resizing reads only the values
+it needs. Dimensions come from a message and are validated before any read.
 """
 
 from __future__ import annotations
@@ -21,8 +20,8 @@ from swarm_consensus.protocols.values import value
 
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 
-# encoding -> (item type, items a pixel, colour order of the first items). Names are those of
-# sensor_msgs/image_encodings.hpp. Pictures named by an OpenCV type come from OpenCV: BGR.
+# encoding -> (item type, items per pixel, colour order of the first items). Names follow
+# sensor_msgs/image_encodings.hpp. Encodings named after an OpenCV type are assumed to be BGR.
 ENCODINGS: dict[str, tuple[str, int, Color]] = {
     'mono8': ('u1', 1, Color.GRAY),
     '8UC1': ('u1', 1, Color.GRAY),
@@ -42,14 +41,14 @@ ENCODINGS: dict[str, tuple[str, int, Color]] = {
     '16UC4': ('u2', 4, Color.BGR),
     '32FC1': ('f4', 1, Color.GRAY),
 }
-# Of an encoding that nobody knows, in a message.
+# Maximum length of an unknown encoding's name in an error message.
 NAME_CHARACTERS_MAX = 40
 
 
 @value
 class Geometry:
     """
-    Where the channels of a picture lie; equal geometry means that a plan can be used again.
+    Memory layout of an image; images with equal geometry can share a plan.
 
     :param row: items from one row to the next, padding included.
     :param pixel: items from one pixel to the next.
@@ -70,9 +69,9 @@ class Geometry:
 @value
 class Pixels:
     """
-    A picture in memory.
+    An image in memory.
 
-    :param items: shape (n,), every item that the geometry reaches is in it.
+    :param items: flat buffer, shape (n,), that covers the entire geometry.
     """
 
     geometry: Geometry
@@ -90,9 +89,9 @@ def view_pixels(
     pixels_max: int,
 ) -> Pixels:
     """
-    Describe the data of a sensor_msgs/Image, without a copy where pixels lie there as they are.
+    Describe the data of a sensor_msgs/Image, without copying if possible.
 
-    :param data: bytes of the picture; must live as long as the result.
+    :param data: image bytes; must outlive the result.
     :param step: bytes from one row to the next.
     :raises FrameError: unknown encoding, no pixels, too many, or too few bytes.
     """
@@ -121,7 +120,7 @@ def view_pixels(
         raise FrameError(f'{width} x {height} pixels are too few for the colours of {encoding}')
     flat = np.frombuffer(data, np.uint8)
     rows_count = height if raw is None else raw.rows(height)
-    needed = step * (rows_count - 1) + row_bytes  # the padding of the last row may be left away
+    needed = step * (rows_count - 1) + row_bytes  # the last row's padding may be omitted
     if flat.size < needed:
         raise FrameError(f'{flat.size} bytes of data where {needed} are needed')
     order = '>' if is_bigendian else '<'
@@ -132,7 +131,7 @@ def view_pixels(
         geometry = Geometry(height, width, width, 1, color, planes.dtype.str, height * width)
         return Pixels(geometry, planes.reshape(-1))
     if step % itemsize:
-        # Rows that start off the item's grid cannot be indexed in items: pack them.
+        # Rows that are not aligned to the item size cannot be indexed, so pack them.
         rows = np.ndarray((height, row_bytes), np.uint8, flat, strides=(step, 1))
         flat, step = np.ascontiguousarray(rows).reshape(-1), row_bytes
         needed = row_bytes * height
@@ -143,7 +142,7 @@ def view_pixels(
 
 def pixels_of(array: NDArray[Any], color: Color) -> Pixels:
     """
-    Describe an array that somebody decoded.
+    Describe an already decoded array.
 
     :param array: shape (height, width) or (height, width, channels), uint8 or uint16.
     """

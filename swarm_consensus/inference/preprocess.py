@@ -1,8 +1,8 @@
 """
-From a frame of sensor data to the numbers that a model takes, written into one buffer for good.
+Preprocessing of sensor frames into a reusable model input buffer.
 
-A preprocessor owns the model's input buffer; each frame overwrites it in place. A value becomes
-(value * scale - mean) / std, done as one multiplication and one addition.
+A preprocessor owns the model's input buffer and overwrites it for each frame. It computes (value *
+scale - mean) / std with one multiplication and one addition.
 """
 
 from __future__ import annotations
@@ -22,26 +22,26 @@ from swarm_consensus.inference.spec import Resize, ScanFill, Spec
 
 Floats = NDArray[np.float32]
 
-# A topic whose pictures change size all the time must not grow the store of tables.
+# Limits the plan cache in case a topic's image size keeps changing.
 PLANS_MAX = 4
 
-# Beside a picture that does not fill the model's input, as detectors are trained.
+# Padding colour around an image that does not fill the input, as used in detector training.
 PAD_GRAY = 114 / 255
 
-# Pixels of these item types are brought to 0..1 where no scale is declared.
+# Pixels of these item types are scaled to 0..1 if no scale is declared.
 LARGEST_PIXEL = {'u1': 255.0, 'u2': 65535.0}
 
 
 class ImagePreprocessor:
     """
-    Crops, resizes, reorders and normalises pictures into `buffer`.
+    Crops, resizes, reorders and normalises images into `buffer`.
 
-    :param shape: shape of the model's input, all numbers.
+    :param shape: shape of the model's input, with no free axes.
     :param dtype: type of the model's input: float32, float16, float64 or uint8.
-    :param brightest: what the brightest pixel becomes where no scale is declared.
-    :param buffer: of that shape and type, to write into; None: one of its own.
-    :param sides: the size of `buffer` follows each image by this rule; only for layout NCHW.
-    :raises ModelError: the shape is not the declared layout, or uint8 is to be normalised.
+    :param brightest: value that the brightest pixel is scaled to if no scale is declared.
+    :param buffer: output buffer of that shape and type; None allocates one.
+    :param sides: rule for resizing `buffer` to match each image; only for layout NCHW.
+    :raises ModelError: the shape does not match the layout, or a uint8 input would be normalised.
     """
 
     def __init__(
@@ -68,9 +68,9 @@ class ImagePreprocessor:
 
     def write(self, pixels: Pixels) -> None:
         """
-        Fill `buffer` from a picture.
+        Fill `buffer` from an image.
 
-        :raises FrameError: the picture cannot become what the model takes.
+        :raises FrameError: the image cannot be converted to the model's input.
         """
         if self._sides is not None:
             self._set_size(*self._sides.size_for(pixels.geometry.height, pixels.geometry.width))
@@ -81,16 +81,16 @@ class ImagePreprocessor:
             plan = self._make_plan(pixels.geometry)
             self._plans[pixels.geometry] = plan
         if plan is not self._last:
-            # What the picture before it left beside this one.
+            # Clear what the previous image left in the padding.
             plan.pad()
             self._last = plan
-        # A float picture may hold anything, and infinity times 0 is no news.
+        # A float image may contain any value, so ignore warnings such as infinity times 0.
         with np.errstate(invalid='ignore', over='ignore'):
             plan.write(pixels.items)
 
     @property
     def placement(self) -> Placement:
-        """Where the last picture went."""
+        """Return the placement of the last image."""
         assert self._last is not None, 'no picture was written'
         return self._last.placement
 
@@ -98,7 +98,7 @@ class ImagePreprocessor:
         if (height, width) != (self._height, self._width):
             self._height, self._width = height, width
             self.buffer = np.zeros((*self.buffer.shape[:-2], height, width), self.buffer.dtype)
-            # Plans write into the old buffer.
+            # The cached plans still refer to the old buffer.
             self._plans.clear()
 
     def _make_plan(self, geometry: Geometry) -> _Plan:
@@ -119,7 +119,7 @@ class ImagePreprocessor:
         return _Plan(gather, dtype, factor, offset, self.spec.nan_value, part, placement, padding)
 
     def _parts(self, gather: Gather, placement: Placement) -> tuple[NDArray[Any], NDArray[Any]]:
-        """Return the buffer and what the picture fills of it, in planes as the sampler has them."""
+        """Return the buffer and the image's region of it, in the sampler's plane layout."""
         rows = slice(placement.to_top, placement.to_top + placement.to_rows)
         left, right = placement.to_left, placement.to_left + placement.to_columns
         if gather.luma or len(gather.shape) == 3:
@@ -131,14 +131,14 @@ class ImagePreprocessor:
         return whole, whole[rows, left * channels : right * channels]
 
     def _automatic_scale(self, dtype: np.dtype[Any]) -> float:
-        # 8-bit pixels go into a uint8 model as they are, 16-bit ones with their upper half.
+        # A uint8 model gets 8-bit pixels unchanged, and the upper byte of 16-bit pixels.
         if dtype.kind == 'u' or self.buffer.dtype != np.uint8:
             return self._brightest / LARGEST_PIXEL.get(dtype.str[1:], 1.0)
         return 1.0
 
 
 class _Plan:
-    """Table and scratch space for pictures of one geometry."""
+    """Lookup table and scratch space for images of one geometry."""
 
     def __init__(
         self,
@@ -161,7 +161,7 @@ class _Plan:
         self._is_float = dtype.kind == 'f'
         self._shifted = bool(offset.any())
         self._target = target
-        # The numbers are worked out in the model's own buffer if it is float32.
+        # Compute directly in the model's buffer if it is float32.
         self._result = (
             self._target if target.dtype == np.float32 else np.empty(self._target.shape, np.float32)
         )
@@ -169,13 +169,13 @@ class _Plan:
             self._scratch = np.empty(self._target.shape, np.float32)
 
     def pad(self) -> None:
-        """Fill what the picture leaves of the input."""
+        """Fill the padding around the image."""
         if self._padding is not None:
             whole, gray = self._padding
             np.copyto(whole, gray, casting='unsafe')
 
     def write(self, items: NDArray[Any]) -> None:
-        """Fill the part of the input that is for the picture."""
+        """Fill the image's region of the input."""
         planes, result = self._sampler.planes(items), self._result
         if self._luma:
             self._mix(planes)
@@ -185,8 +185,8 @@ class _Plan:
             np.copyto(result, planes)
             np.nan_to_num(result, copy=False, nan=value, posinf=value, neginf=value)
             planes = result
-        # The pixels go through the factor on their way into the model. The type is said, as
-        # numpy before 2 would take half precision for bytes.
+        # Scale while copying. The dtype is explicit because numpy before 2 would use half precision
+        # for bytes.
         np.multiply(planes, self._factor, out=result, dtype=np.float32)
         if self._shifted:
             np.add(result, self._offset, out=result)
@@ -197,7 +197,7 @@ class _Plan:
             np.copyto(self._target, result, casting='unsafe')
 
     def _mix(self, planes: NDArray[Any]) -> None:
-        # By hand and not by a matrix product: BLAS would wake its threads for so little.
+        # Avoid a matrix product: BLAS would wake its threads for very little work.
         result, scratch = self._result, self._scratch
         for number, (plane, weight) in enumerate(zip(planes, self._luma, strict=True)):
             share = scratch if number else result
@@ -210,9 +210,9 @@ class ScanPreprocessor:
     """
     Clips, fills, resamples and normalises the ranges of a laser scan into `buffer`.
 
-    Infinity means by REP-117 that nothing was met (range_max), minus infinity that something was
-    too close (range_min), nan that nothing is known (`scan_nan` of the spec). Numbers outside the
-    limits of the sensor are no measurement either (LaserScan.msg): many drivers send 0 for nothing.
+    Following REP-117, infinity means no return (range_max), minus infinity means too close
+    (range_min), and NaN means unknown (`scan_nan` of the spec). Values outside the sensor's limits
+    are also invalid (LaserScan.msg); many drivers send 0 for no return.
     """
 
     def __init__(self, spec: Spec, shape: Sequence[int], dtype: np.dtype[Any]) -> None:
@@ -228,10 +228,10 @@ class ScanPreprocessor:
 
         :param ranges: shape (any,), m.
         :param range_min: shortest range that the sensor measures, m.
-        :param range_max: longest range that the sensor measures, m; the spec may say another.
+        :param range_max: longest range that the sensor measures, m; the spec may override it.
         :raises FrameError: no ranges, or no usable limits.
         """
-        # A driver that does not say its range_max sends 0.
+        # Drivers send 0 if range_max is unknown.
         measured_max = range_max if range_max > range_min else math.inf
         range_max = self.spec.scan_range_max or range_max
         if not (math.isfinite(range_min) and math.isfinite(range_max) and range_min < range_max):
@@ -252,7 +252,7 @@ class ScanPreprocessor:
         np.copyto(self.buffer.reshape(-1), result, casting='unsafe')
 
     def _resample(self, ranges: Floats) -> Floats:
-        """Bring a scan to the model's number of ranges, first on first and last on last."""
+        """Resample a scan to the model's length, aligning the first and last ranges."""
         if ranges.size not in self._resampling:
             places = np.linspace(0, ranges.size - 1, self._count)
             if self.spec.resize is Resize.NEAREST:
@@ -265,7 +265,7 @@ class ScanPreprocessor:
 
 
 class TensorPreprocessor:
-    """Normalises a plain array of numbers into `buffer`; its length must be the model's."""
+    """Normalises a plain array into `buffer`; its length must match the model's input."""
 
     def __init__(self, spec: Spec, shape: Sequence[int], dtype: np.dtype[Any]) -> None:
         self.buffer: NDArray[Any] = np.zeros(shape, dtype)
@@ -275,7 +275,7 @@ class TensorPreprocessor:
         """
         Fill `buffer` from numbers in row-major order.
 
-        :raises FrameError: another number of values than the model takes.
+        :raises FrameError: the number of values does not match the model's input.
         """
         if values.size != self.buffer.size:
             raise FrameError(
@@ -299,7 +299,7 @@ def affine(mean: Sequence[float], std: Sequence[float], scale: float) -> tuple[F
 
 
 def _for_planes(values: Floats, gather: Gather, columns: int) -> Floats:
-    """Bring numbers, one or one a channel, into a shape that goes with planes of the sampler."""
+    """Shape a scalar or per-channel values to broadcast with the sampler's planes."""
     if values.size == 1:
         return values
     return values[:, None, None] if len(gather.shape) == 3 else np.tile(values, columns)

@@ -1,4 +1,4 @@
-"""Execution providers: which of the wanted ones exist here, their options, and fallbacks."""
+"""Execution providers: availability, options and fallbacks."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ PACKAGES = {
 _OPTION = re.compile(r'(\w+)\.([\w.]+)\s*=\s*(\S.*)')
 _CACHE, _CACHE_PATH = 'trt_engine_cache_enable', 'trt_engine_cache_path'
 _OPENVINO_DEVICE = re.compile(r'(CPU|GPU|NPU|AUTO|HETERO|MULTI)([.:_].+)?')
-# onnxruntime begins an error with the C++ file and function that raised it.
+# onnxruntime prefixes errors with the C++ file and function that raised them.
 _ERROR_ORIGIN = re.compile(r'^/\S+:\d+ .*?\) (?=[A-Z\[])')
 
 
@@ -42,11 +42,11 @@ def choose_providers(
     wanted: Sequence[str], known: Sequence[str], available: Sequence[str]
 ) -> ProviderChoice:
     """
-    Pick from the wanted providers those that are there, keeping their order.
+    Select the wanted providers that are available, keeping their order.
 
-    :param known: every name that onnxruntime knows.
-    :param available: what this build of it holds.
-    :raises ModelError: a name that onnxruntime does not know, or none of the wanted is available.
+    :param known: all provider names that onnxruntime knows.
+    :param available: providers in this build of onnxruntime.
+    :raises ModelError: a name is unknown, or none of the wanted providers is available.
     """
     for name in wanted:
         if name not in known:
@@ -76,10 +76,10 @@ def _install_hint(missing: Sequence[str]) -> str:
 
 def parse_options(entries: Sequence[str], wanted: Sequence[str]) -> dict[str, dict[str, str]]:
     """
-    Return the options of each wanted provider. onnxruntime checks their names and values.
+    Return the options of each wanted provider; onnxruntime validates them.
 
-    :param entries: the parameter `provider_options`.
-    :raises ModelError: an entry is invalid, or for a provider that is not wanted.
+    :param entries: the `provider_options` parameter.
+    :raises ModelError: an entry is invalid or names a provider that is not wanted.
     """
     options: dict[str, dict[str, str]] = {name: {} for name in wanted}
     by_short = {_short(name): name for name in wanted}
@@ -114,9 +114,9 @@ def parse_options(entries: Sequence[str], wanted: Sequence[str]) -> dict[str, di
 
 def with_engine_cache(options: Mapping[str, str], sha256: str) -> dict[str, str]:
     """
-    Return TensorRT's options with a cache directory for this model only, and create it.
+    Create a per-model engine cache directory and return TensorRT's options with it.
 
-    TensorRT finds an engine by the graph, so it would run the old weights of a retrained model.
+    TensorRT keys engines by graph, so a retrained model would run with the old weights.
 
     :raises ModelError: the directory cannot be created.
     """
@@ -134,10 +134,10 @@ def describe_fallback(
     choice: ProviderChoice, running: Sequence[str], errors: Mapping[str, str] | None = None
 ) -> str:
     """
-    Say in one sentence which wanted providers are not used; '' if all are.
+    Return a sentence on which wanted providers are unused, or '' if all are used.
 
-    :param running: what the session reports that it runs on, in order.
-    :param errors: why providers failed, where that is known.
+    :param running: providers that the session reports as active, in order.
+    :param errors: error message of each failed provider, if known.
     """
     reasons = []
     if choice.missing:

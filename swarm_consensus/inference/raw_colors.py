@@ -1,9 +1,9 @@
 """
-Colours of pictures as cameras take them: a Bayer mosaic, or brightness and fewer colours.
+Decoding of raw camera encodings: Bayer mosaics and chroma-subsampled YUV.
 
-Each way gives a whole picture in planes of red, green and blue, so that resizing knows of none of
-them. In brightness and colours, a pixel at an odd end of a row or column has the colour of its
-neighbour, as drivers differ in what they send for it.
+Each decoder returns full red, green and blue planes, so resizing is independent of the encoding. In
+YUV, the last pixel of an odd-sized row or column takes its neighbour's colour, because drivers
+differ in what they send for it.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ Items = NDArray[Any]
 @value
 class RawEncoding:
     """
-    How pictures of one raw encoding lie in memory.
+    Memory layout of one raw encoding.
 
     :param kind: numpy name of an item, without byte order.
-    :param pixel: items a pixel within a row.
-    :param half_rows: half as many rows again follow, with the colours.
-    :param height_min: rows below which a colour is missing.
-    :param decode: from the rows, shape (rows, width * pixel), to RGB, (3, height, width).
+    :param pixel: items per pixel within a row.
+    :param half_rows: whether height / 2 chroma rows follow the luma rows.
+    :param height_min: minimum height that contains all colours.
+    :param decode: converts rows of shape (rows, width * pixel) to RGB, (3, height, width).
     """
 
     kind: str
@@ -45,13 +45,13 @@ class RawEncoding:
 
 
 def _packed(luma: int, blue: int, red: int, rows: Items) -> Items:
-    """4:2:2, two pixels in four bytes; the arguments say which byte is what."""
+    """Decode packed 4:2:2 (two pixels in four bytes), given each component's byte offset."""
     pairs = rows.shape[1] // 4
     return _rgb(rows[:, luma::2], rows[:, blue::4][:, :pairs], rows[:, red::4][:, :pairs])
 
 
 def _planar(blue: int, red: int, rows: Items) -> Items:
-    """4:2:0, all brightness first, then a row of colours for every two rows."""
+    """Decode 4:2:0: the luma plane, followed by one chroma row per two luma rows."""
     height = -(-rows.shape[0] * 2 // 3)
     pairs = rows.shape[1] // 2
     colors = rows[height:]
@@ -69,15 +69,15 @@ def _rgb(luma: Items, blue: Items, red: Items) -> Items:
     tall = 1 if blue.shape[0] == height else 2
     result = np.empty((3, *luma.shape), np.uint8)
     blues, reds = blue.astype(np.float32) - 128, red.astype(np.float32) - 128
-    # In parts of 32, the most that 16 bits hold: twice as quick as floats, and right to 1 of 255.
+    # Fixed point in 1/32, the most that fits 16 bits: twice as fast as floats, accurate to 1/255.
     shares = [
         np.rint(share * np.float32(32)).astype(np.int16)
         for share in (1.596 * reds, -0.392 * blues - 0.813 * reds, 2.017 * blues)
     ]
     if height % tall or width % 2:
         shares = [np.pad(share, ((0, height % tall), (0, width % 2)), 'edge') for share in shares]
-    # Pixels that share their colours lie side by side: each goes with its like, as numpy is slow on
-    # an inner axis of two.
+    # Process each position within a chroma block separately, because numpy is slow on an inner axis
+    # of length 2.
     for y, x in product(range(tall), (0, 1)):
         # 1.164 * (luma - 16) + 0.5; the half is for rounding.
         bright = (luma[y::tall, x::2].astype(np.uint16) * np.uint16(149)) >> 2
@@ -94,11 +94,11 @@ def _rgb(luma: Items, blue: Items, red: Items) -> Items:
 
 def _mosaic(first_red: tuple[int, int], rows: Items) -> Items:
     """
-    Fill in the colours of a Bayer mosaic, each with the mean of its nearest neighbours.
+    Demosaic a Bayer image by averaging the nearest neighbours of each colour.
 
-    :param first_red: row and column of the red pixel in the first two by two.
+    :param first_red: row and column of the red pixel in the first 2 x 2 block.
     """
-    # Mirrored at the edge pixel, a neighbour outside has the colour of the one inside.
+    # Reflecting at the edge pixel preserves the Bayer pattern in the padding.
     wide = np.pad(rows.astype(np.uint16 if rows.itemsize == 1 else np.uint32), 1, mode='reflect')
     own = wide[1:-1, 1:-1]
     above_below = wide[:-2] + wide[2:]
@@ -124,7 +124,7 @@ _UYVY = RawEncoding('u1', 2, False, 1, partial(_packed, 1, 0, 2))
 _YUYV = RawEncoding('u1', 2, False, 1, partial(_packed, 0, 1, 3))
 _FIRST_RED = {'rggb': (0, 0), 'grbg': (0, 1), 'gbrg': (1, 0), 'bggr': (1, 1)}
 
-# Names are those of sensor_msgs/image_encodings.hpp.
+# Names follow sensor_msgs/image_encodings.hpp.
 RAW_ENCODINGS: dict[str, RawEncoding] = {
     'uyvy': _UYVY,
     'yuv422': _UYVY,

@@ -1,9 +1,9 @@
 """
-Ways to read the pixels that a model wants out of a picture in memory, each good at one case.
+Samplers that read a model's input pixels from an image, each optimized for one case.
 
-All give planes of shape (channels, height, width), or (height, width * channels)
-where the model wants the channels last; long inner axes are what numpy is quick on. What they give
-is theirs, valid until the next picture.
+All return planes of shape (channels, height, width), or (height, width * channels) for
+channels-last models, because numpy is fast on long inner axes. The sampler owns the result, which
+is valid until the next image.
 """
 
 from __future__ import annotations
@@ -22,23 +22,23 @@ Indices = NDArray[np.intp]
 
 
 class Sampler(Protocol):
-    """Reads pictures of one geometry."""
+    """Reader for images of one geometry."""
 
     def planes(self, items: NDArray[Any]) -> NDArray[Any]:
         """
-        Read a picture.
+        Read an image.
 
-        :param items: flat, as long as the geometry says.
-        :return: in the type of the items, or float32 where pixels were mixed.
+        :param items: flat buffer whose length matches the geometry.
+        :return: planes of the items' type, or float32 if pixels were interpolated.
         """
 
 
 @value
 class Window:
     """
-    A part of the picture as it is, seen through a view: nothing is moved.
+    Zero-copy view of an image region.
 
-    :param first: item that the view begins with.
+    :param first: index of the view's first item.
     :param strides: items from one element to the next along each axis.
     """
 
@@ -59,9 +59,9 @@ class Window:
 
 class Nearest:
     """
-    One pixel for each place, by a table that does crop, resize, colour order and layout at once.
+    Nearest-neighbour sampler with one table for crop, resize, colour order and layout.
 
-    :param index: item index for each place, in the shape of the planes; all in range.
+    :param index: item index for each position, in the shape of the planes; all in range.
     """
 
     def __init__(self, index: Indices, dtype: np.dtype[Any]) -> None:
@@ -77,14 +77,12 @@ class Nearest:
 
 class FourTaps:
     """
-    Four pixels mixed into each place, read with one table: the pixel to the right lies a fixed
-    number of items further on, and so does the row below, so the table is used on shifted views.
-    Its cost does not depend on the size of the picture. (Mixing whole rows first was measured to
-    be no quicker once the caches are full of a model.)
+    Bilinear sampler with a single index table. The right and lower neighbours are at fixed item
+    offsets, so the table is applied to shifted views. The cost does not depend on the image size.
+    (Interpolating whole rows first measured no faster once a model fills the CPU caches.)
 
-    :param index: as for Nearest, of the pixel on the upper left.
-    :param taps: how many items each pixel lies further on, and its weight (broadcasts to the
-        index); at least one.
+    :param index: as for Nearest, for the upper left pixel.
+    :param taps: item offset and weight (broadcast to the index) of each tap; at least one.
     """
 
     def __init__(
@@ -110,10 +108,10 @@ class FourTaps:
 
 class Antialiased:
     """
-    Resizes with a filter of Pillow, as transformers, timm and torchvision do.
+    Sampler that resizes with a Pillow filter, like transformers, timm and torchvision.
 
     :param channels: a view of each channel, in the model's order.
-    :param box: left, top, right and bottom of the part to resize, in px with fractions.
+    :param box: left, top, right and bottom of the region to resize, in fractional pixels.
     :param size: width and height of the result.
     :param channels_last: whether the planes have the shape (height, width * channels).
     """
@@ -134,7 +132,7 @@ class Antialiased:
 
     def planes(self, items: NDArray[Any]) -> NDArray[Any]:
         """See Sampler."""
-        # Pillow filters only bytes and single precision.
+        # Pillow's filters support only uint8 and float32.
         dtype = np.uint8 if items.dtype == np.uint8 else np.float32
         planes = []
         for channel in self._channels:

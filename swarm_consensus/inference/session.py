@@ -1,8 +1,8 @@
 """
-An ONNX file, opened and checked as far as a classifier and a detector have it in common.
+Loading and validation of an ONNX file, shared by classifiers and detectors.
 
-What can be wrong is found in the order in which a user would mend it: the file, its hash, whether
-it parses, its input.
+Checks run in the order in which a user would fix the problems: the file, its hash, parsing, then
+its input.
 """
 
 from __future__ import annotations
@@ -41,30 +41,29 @@ INPUT_TYPES: dict[str, type] = {
     'tensor(double)': np.float64,
     'tensor(uint8)': np.uint8,
 }
-# By these inputs, detectors are told how large the picture was, as RT-DETR and D-FINE want it, and
-# where it is in the input, as DETR does.
+# Extra detector inputs: the image size (RT-DETR, D-FINE) and the mask of valid pixels (DETR).
 SIZE_INPUT, MASK_INPUT = 'orig_target_sizes', 'pixel_mask'
-# What people name in place of an ONNX file, by how it begins.
+# Magic bytes of formats that are often mistaken for ONNX.
 _OTHER_FORMATS = {
     b'PK\x03\x04': 'it is of PyTorch or Keras, or a zip file: export it with torch.onnx.export',
     b'\x89HDF': 'it is of Keras: convert it with tf2onnx',
     b'version https://git-lfs': 'it only stands for the file, which is in Git LFS: `git lfs pull`',
 }
-# onnxruntime's levels: only errors. What a user is to know is in our own words.
+# onnxruntime log level for errors only; this package writes its own warnings.
 LOG_ERRORS = 3
 
 
 @value
 class ModelInfo:
     """
-    What was found out while loading.
+    Information gathered while loading a model.
 
-    :param sha256: of the model file, or of what took its place, hex. Weights that a model keeps in
-        files beside it are not in it.
-    :param providers: what the session runs on, in order.
-    :param fallback: which wish could not be met, in words; '' where all were.
-    :param run_time: of the quickest warm-up run, s; nan without warm-up.
-    :param warnings: what was guessed about the model or looks wrong, and how to settle it.
+    :param sha256: hex hash of the model file or its replacement content, excluding external weight
+        files.
+    :param providers: active execution providers, in order.
+    :param fallback: description of the wanted providers that are unused; '' if all are used.
+    :param run_time: duration of the fastest warm-up run in seconds; NaN without warm-up.
+    :param warnings: guesses and suspected problems, and how to resolve them.
     """
 
     path: Path
@@ -81,14 +80,14 @@ class ModelInfo:
 
 class OpenedModel:
     """
-    A model file that onnxruntime has loaded, with the input for data of the sensor.
+    A model loaded by onnxruntime, with its sensor input identified.
 
-    :param spec: what is declared; checked against the file.
-    :param content: of an ONNX file that takes the place of the one declared; None: that one itself.
-    :raises ModelError: with what is wrong and which parameter to change.
-    :ivar source: the input, as onnxruntime describes it.
+    :param spec: declared settings, which are checked against the file.
+    :param content: ONNX bytes to use instead of the declared file; None uses the file.
+    :raises ModelError: describes the problem and which parameter to change.
+    :ivar source: onnxruntime's description of the sensor input.
     :ivar properties: the metadata of the file.
-    :ivar others: which of `SIZE_INPUT` and `MASK_INPUT` a detector has beside it, with their axes.
+    :ivar others: axes of a detector's `SIZE_INPUT` and `MASK_INPUT`, if it has them.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
@@ -137,7 +136,7 @@ class OpenedModel:
     def info(
         self, shape: tuple[int, ...], output_name: str, run_time: float, warnings: tuple[str, ...]
     ) -> ModelInfo:
-        """Return what was found out while loading."""
+        """Return the information gathered while loading."""
         return ModelInfo(
             path=self.path,
             sha256=self.sha256,
@@ -152,7 +151,7 @@ class OpenedModel:
         )
 
     def refreshed(self, info: ModelInfo) -> ModelInfo:
-        """Return `info` with the present providers: onnxruntime drops one that fails in a run."""
+        """Return `info` with the current providers; onnxruntime drops one that fails a run."""
         running = tuple(self.session.get_providers())
         if running == info.providers:
             return info
@@ -192,9 +191,9 @@ class OpenedModel:
 
 def hash_file(path: Path) -> str:
     """
-    SHA-256 of a file, hex.
+    Return the SHA-256 of a file as hex.
 
-    :raises ModelError: it is not there, no file, empty, or cannot be read.
+    :raises ModelError: the file is missing, not a regular file, empty or unreadable.
     """
     try:
         mode = path.stat().st_mode
@@ -208,7 +207,7 @@ def hash_file(path: Path) -> str:
     if stat.S_ISDIR(mode):
         raise ModelError(f'model {path} is a folder: set model to the ONNX file in it')
     if not stat.S_ISREG(mode):
-        # Reading from a pipe would wait for ever.
+        # Reading from a pipe would block forever.
         raise ModelError(f'model {path} is no regular file: set model to the path of an ONNX file')
     try:
         with path.open('rb') as file:
@@ -230,14 +229,14 @@ def _session_options(spec: Spec) -> onnxruntime.SessionOptions:
     options.log_severity_level = LOG_ERRORS
     options.intra_op_num_threads = spec.threads_intra
     options.inter_op_num_threads = spec.threads_inter
-    # A thread that spins while it waits takes the processor from the robot's other nodes.
+    # A spin-waiting thread takes CPU time from the robot's other nodes.
     for pool in ('intra', 'inter'):
         options.add_session_config_entry(f'session.{pool}_op.allow_spinning', str(int(spec.spin)))
     return options
 
 
 def _format_of(path: Path) -> str:
-    """Return what a file that does not load is instead, and what to do."""
+    """Describe the actual format of a file that fails to load, and suggest a fix."""
     with path.open('rb') as file:
         head = file.read(64)
     for begin, what in _OTHER_FORMATS.items():

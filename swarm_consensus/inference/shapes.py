@@ -1,8 +1,8 @@
 """
-Whether a model's input and output have the shapes that are declared, and what to change if not.
+Validation of a model's input and output shapes against the declared settings.
 
-A model states each axis as a number, a name or nothing; the latter two are free. Axes of length 1
-before the data are batch axes.
+A model declares each axis as a number, a name or None; the latter two are free. Leading axes of
+length 1 are batch axes.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.spec import Layout, Spec
 from swarm_consensus.protocols.values import value
 
-# An axis as onnxruntime states it.
+# An axis as onnxruntime reports it.
 Axis = int | str | None
 
 
@@ -40,9 +40,9 @@ class Sides:
 
 def input_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, ...]:
     """
-    Shape of the buffer that the model is fed with: the model's, its free axes filled in.
+    Return the shape of the model's input buffer, with the free axes filled in.
 
-    :param name: of the model's input, for the error.
+    :param name: name of the model's input, for error messages.
     :raises ModelError: the declared pre-processing cannot fill this input.
     """
     if spec.input.is_picture:
@@ -51,7 +51,7 @@ def input_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, .
 
 
 def picture_size(spec: Spec, shape: Sequence[int]) -> tuple[int, int]:
-    """Rows and columns of the picture in an input of this shape (from `input_shape`)."""
+    """Return the image rows and columns of an input shape from `input_shape`."""
     if spec.layout is Layout.FLAT:
         return spec.input_height, spec.input_width
     if spec.layout is Layout.NCHW:
@@ -63,12 +63,12 @@ def check_output(spec: Spec, name: str, declared: Sequence[Axis]) -> None:
     """
     Check that an output can hold one number for each label.
 
-    :raises ModelError: it has another size, in numbers that the model states.
+    :raises ModelError: the output's fixed size does not match the labels.
     """
     count = len(spec.labels)
     known = [axis for axis in declared if isinstance(axis, int) and axis != 1]
     free = sum(not isinstance(axis, int) for axis in declared)
-    # [batch, labels] where both are free is decided by the warm-up run.
+    # If both axes of [batch, labels] are free, the warm-up run checks the size.
     if known != [count] and not (not known and free):
         raise ModelError(
             f'labels has {count} entries, but output {name!r} of the model has shape '
@@ -77,7 +77,7 @@ def check_output(spec: Spec, name: str, declared: Sequence[Axis]) -> None:
 
 
 def show(declared: Sequence[Axis]) -> str:
-    """Write a shape the way a user reads it."""
+    """Format a shape for display."""
     return '[' + ', '.join('?' if axis is None else str(axis) for axis in declared) + ']'
 
 
@@ -92,7 +92,7 @@ def _output_advice(spec: Spec, known: list[int], count: int) -> str:
     if not known:
         return f'export the model with one number for each label (batch 1, {count} numbers)'
     if not spec.output:
-        # It is the only one that the model has.
+        # The model has only this output.
         return (
             'that is no classifier, and rather a detector with its boxes. Take a model that '
             f'answers with {count} numbers, one for each label, or run this one in a node of your '
@@ -175,7 +175,7 @@ def _vector_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int,
     stated = f'input {name!r} of the model has shape {show(declared)}'
     free = [i for i, axis in enumerate(declared) if not isinstance(axis, int)]
     shape: list[Axis] = list(declared)
-    # The first axis, where free, is the batch, unless it is the only one.
+    # A free first axis is the batch, unless it is the only axis.
     if free and free[0] == 0 and len(shape) > 1:
         shape[free.pop(0)] = 1
     if len(free) > 1:

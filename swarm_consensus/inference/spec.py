@@ -1,8 +1,8 @@
 """
-What a user declares about a model and its input: one frozen value, checked as a whole.
+User settings for a model and its input, as one frozen and validated value.
 
-The names of the fields are those of inference_node's parameters, so that every error can say
-which parameter to change.
+Field names match the parameters of inference_node, so that every error can name the parameter to
+change.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
 from swarm_consensus.protocols.values import value
 
-# Leaves a value to the model: to the default here, or to how a kind of detectors is trained.
+# Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'
 
 
 class Task(Enum):
-    """What a model answers."""
+    """Task of a model."""
 
     CLASSIFICATION = 'classification'
     DETECTION = 'detection'
 
 
 class DetectorKind(Enum):
-    """Layouts of the answers of detectors, by the networks that they are known from."""
+    """Output layouts of detectors, named after the networks that use them."""
 
     AUTO = 'auto'
     YOLOV5 = 'yolov5'
@@ -50,7 +50,7 @@ class Activation(Enum):
 
 
 class InputKind(Enum):
-    """Which message the sensor sends."""
+    """Message type of the sensor."""
 
     IMAGE = 'image'
     COMPRESSED_IMAGE = 'compressed_image'
@@ -59,20 +59,20 @@ class InputKind(Enum):
 
     @property
     def is_picture(self) -> bool:
-        """Whether the data is a picture."""
+        """Return whether the data is an image."""
         return self in (InputKind.IMAGE, InputKind.COMPRESSED_IMAGE)
 
 
 class Layout(Enum):
-    """Order of the axes that a model wants a picture in."""
+    """Axis order of a model's image input."""
 
     NCHW = 'nchw'
     NHWC = 'nhwc'
-    FLAT = 'flat'  # all pixels in one axis: row by row, the colours of a pixel side by side
+    FLAT = 'flat'  # all pixels on one axis, row by row, with interleaved colours
 
 
 class Color(Enum):
-    """Colour channels that a model wants, in order."""
+    """Colour channel order of a model's input."""
 
     RGB = 'rgb'
     BGR = 'bgr'
@@ -88,22 +88,22 @@ class Resize(Enum):
     """The filter that resizes an image; all use half-pixel centres."""
 
     NEAREST = 'nearest'
-    BILINEAR = 'bilinear'  # as OpenCV
-    BILINEAR_ANTIALIAS = 'bilinear_antialias'  # as Pillow
+    BILINEAR = 'bilinear'  # like OpenCV
+    BILINEAR_ANTIALIAS = 'bilinear_antialias'  # like Pillow
     BICUBIC_ANTIALIAS = 'bicubic_antialias'
 
 
 class Fit(Enum):
-    """What becomes of a picture whose sides do not have the model's proportion."""
+    """Handling of an image whose aspect ratio differs from the model's input."""
 
     STRETCH = 'stretch'
-    CROP = 'crop'  # the largest centred part with the right proportion
-    LETTERBOX = 'letterbox'  # all of it in the middle, gray beside it
-    LETTERBOX_CORNER = 'letterbox_corner'  # all of it in the upper left corner
+    CROP = 'crop'  # the largest centred region with the input's aspect ratio
+    LETTERBOX = 'letterbox'  # whole image centred, with gray padding
+    LETTERBOX_CORNER = 'letterbox_corner'  # whole image in the upper left corner
 
 
 class ScanFill(Enum):
-    """What stands in for a range that is not a number."""
+    """Replacement for an invalid range."""
 
     RANGE_MAX = 'range_max'
     RANGE_MIN = 'range_min'
@@ -111,22 +111,22 @@ class ScanFill(Enum):
 
 
 class OutputKind(Enum):
-    """What the numbers that a model answers with are."""
+    """Meaning of a model's output values."""
 
     LOGITS = 'logits'
     PROBABILITIES = 'probabilities'
     LOG_PROBABILITIES = 'log_probabilities'
-    SCORES = 'scores'  # of each label by itself, as a Sigmoid gives them
+    SCORES = 'scores'  # independent per label, as from a Sigmoid
 
 
 @value
 class CentreCrop:
     """
-    How the library of a classifier crops the centre of an image.
+    Centre crop settings of a classifier's library.
 
-    :param fraction: share of each side that is kept, after `fit`.
-    :param rounds_down: an odd margin is rounded down as in transformers, and not to even as in
-        torchvision. This one pixel can change a probability by 0.2.
+    :param fraction: fraction of each side that is kept, after `fit`.
+    :param rounds_down: round an odd margin down (transformers) rather than to even (torchvision).
+        This one pixel can change a probability by 0.2.
     """
 
     fraction: float = 1.0
@@ -136,34 +136,33 @@ class CentreCrop:
 @value
 class Spec:
     """
-    All that is declared about one model.
+    All declared settings of one model.
 
-    :param input: message that the sensor sends.
+    :param input: message type of the sensor.
     :param model: path of the ONNX file.
-    :param model_hash: SHA-256 that the file must have, hex; empty: any.
-    :param labels: what the model's outputs stand for, in order; a detector may name them itself.
-    :param output: name of the output tensor; empty where the model has one only.
-    :param prior: how often each label was seen in training; empty: all alike. Sums to 1 or is
-        normalised to.
-    :param input_width: of the picture, px; 0: as the model says. Needed where it does not.
+    :param model_hash: expected hex SHA-256 of the file; empty accepts any.
+    :param labels: names of the model's outputs, in order; a detector may provide its own.
+    :param output: name of the output tensor; empty if the model has only one.
+    :param prior: frequency of each label in training, normalised to sum to 1; empty means uniform.
+    :param input_width: image width in px; 0 uses the model's. Required if the model does not fix
+        it.
     :param input_height: see `input_width`.
-    :param input_length: of scan or tensor; 0: as the model says.
-    :param crop: part of the picture that is looked at, as fractions of its size: left, top,
-        right, bottom; empty: all.
-    :param scale: factor before mean and std; 0: 1/255 for 8-bit and 1/65535 for 16-bit pixels,
-        1 for everything else and for models that take uint8.
-    :param mean: subtracted after scaling, one for all or one a channel; empty: 0.
-    :param std: divided by after that, one for all or one a channel; empty: 1.
-    :param nan_value: stands in for pixels of a float picture that are not finite.
-    :param scan_nan: stands in for ranges that are not a number.
-    :param scan_range_max: ranges are clipped to it, m; 0: to the range_max of the message.
-    :param image_pixels_max: larger pictures are refused before they are decoded.
-    :param detector: layout of a detector's answers.
-    :param activation: of a detector with separate outputs for boxes and scores; None: detect it.
-    :param classes: the labels that a detector publishes; empty: all but the background.
-    :param provider_options: `<provider>.<option>=<value>` each.
-    :param centre_crop: not a parameter: it comes from the files of the model.
-    :param auto: the fields here that the user leaves to the model.
+    :param input_length: length of a scan or tensor; 0 uses the model's.
+    :param crop: image region as fractions of its size: left, top, right, bottom; empty means all.
+    :param scale: factor applied before mean and std; 0 means 1/255 for 8-bit pixels, 1/65535 for
+        16-bit pixels, and 1 otherwise or for uint8 models.
+    :param mean: subtracted after scaling; one value or one per channel; empty means 0.
+    :param std: final divisor; one value or one per channel; empty means 1.
+    :param nan_value: replacement for non-finite pixels of a float image.
+    :param scan_nan: replacement for invalid ranges.
+    :param scan_range_max: upper limit for ranges in m; 0 uses the message's range_max.
+    :param image_pixels_max: larger images are rejected before decoding.
+    :param detector: output layout of a detector.
+    :param activation: activation of a detector with separate box and score outputs; None infers it.
+    :param classes: labels that a detector publishes; empty means all except the background.
+    :param provider_options: entries of the form `<provider>.<option>=<value>`.
+    :param centre_crop: taken from the model's files; not a parameter.
+    :param auto: names of the fields that the user leaves to the model.
     """
 
     input: InputKind
@@ -203,7 +202,7 @@ class Spec:
 
     @property
     def normalises(self) -> bool:
-        """Whether any of `scale`, `mean` and `std` is set."""
+        """Return whether any of `scale`, `mean` and `std` is set."""
         return bool(self.scale or self.mean or self.std)
 
     def __post_init__(self) -> None:
@@ -269,9 +268,9 @@ class Spec:
 
 def spec_from(values: Mapping[str, Any]) -> Spec:
     """
-    Make a Spec from parameter values; names that it does not know are left alone.
+    Create a Spec from parameter values, ignoring unknown names.
 
-    :raises ModelError: with the name of the parameter to change.
+    :raises ModelError: a value is invalid; the message names the parameter.
     """
     arguments: dict[str, Any] = {}
     left = []

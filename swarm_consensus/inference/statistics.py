@@ -1,4 +1,4 @@
-"""What happened to the frames, and how long it took, for diagnostics."""
+"""Frame counters and timing statistics for diagnostics."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from swarm_consensus.protocols.values import value
 @dataclass(slots=True)
 class Counters:
     """
-    Frames by their fate, since the node was configured. Each frame that came while the node was
-    active ends in one of `superseded`, `malformed`, `failed`, `non_finite`, `invalid`,
-    `published`, or is still under way.
+    Frame counts since the node was configured. Each frame received while the node was active is
+    either in progress or counted in one of `superseded`, `malformed`, `failed`, `non_finite`,
+    `invalid` and `published`.
 
-    :param received: came from the sensor.
-    :param lost: never came, by what DDS says.
-    :param superseded: a newer one came before the model was free.
-    :param malformed: could not be decoded or does not fit the model.
-    :param failed: onnxruntime raised an error.
-    :param non_finite: the model answered with nan or infinity.
-    :param invalid: the answer was not of the declared kind.
-    :param published: a belief went out.
-    :param unstamped: had no stamp, so the time of arrival was taken.
+    :param received: frames received from the sensor.
+    :param lost: frames that DDS reports as lost.
+    :param superseded: frames replaced by a newer one before the model was free.
+    :param malformed: frames that could not be decoded or do not fit the model.
+    :param failed: frames for which onnxruntime raised an error.
+    :param non_finite: frames whose output contained NaN or infinity.
+    :param invalid: frames whose output was not of the declared kind.
+    :param published: frames for which a belief was published.
+    :param unstamped: frames without a stamp, for which the arrival time was used.
     """
 
     received: int = 0
@@ -40,7 +40,7 @@ class Counters:
 
 @value
 class Quantiles:
-    """Of durations, s; nan where there were none."""
+    """Quantiles of durations in seconds; NaN if there are no samples."""
 
     p50: float
     p99: float
@@ -49,8 +49,8 @@ class Quantiles:
 
 class Window:
     """
-    The last `size` durations. Written by one thread and read by another without a lock: a
-    reader may see a window of which one value is newer, which does no harm to a quantile.
+    Ring buffer of the last `size` durations. One thread writes and another reads without a lock;
+    the reader may see one newer value, which is harmless for a quantile.
     """
 
     def __init__(self, size: int = 512) -> None:
@@ -58,12 +58,12 @@ class Window:
         self._count = 0
 
     def add(self, seconds: float) -> None:
-        """Add a duration, forgetting the oldest one where the window is full."""
+        """Add a duration, replacing the oldest one if the window is full."""
         self._values[self._count % self._values.size] = seconds
         self._count += 1
 
     def quantiles(self) -> Quantiles:
-        """Work out the quantiles of what is in the window."""
+        """Return the quantiles of the durations in the window."""
         held = self._values[: min(self._count, self._values.size)].copy()
         if held.size == 0:
             return Quantiles(np.nan, np.nan, np.nan)

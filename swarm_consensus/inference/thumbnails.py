@@ -1,4 +1,4 @@
-"""Pictures of cameras for people to look at, and small JPEGs of them."""
+"""Conversion of camera images to viewable images and JPEG thumbnails."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ SIDE_MAX = 160
 
 def image_of(pixels: Pixels) -> Image.Image:
     """
-    Return a picture as 8-bit gray or RGB.
+    Return an image as 8-bit gray or RGB.
 
-    What has more than 8 bits is stretched from its darkest to its brightest pixel: the brightness
-    of distances, or of a thermal camera, begins and ends anywhere.
+    Images with more than 8 bits are stretched from their darkest to their brightest pixel, because
+    depth and thermal images have an arbitrary range.
     """
     shape = pixels.geometry
     channels = 1 if shape.color is Color.GRAY else 3
@@ -39,9 +39,9 @@ def image_of(pixels: Pixels) -> Image.Image:
 
 def thumbnail(image: Image.Image, bytes_max: int) -> bytes:
     """
-    Return a picture as a JPEG, made smaller until it fits.
+    Return an image as a JPEG, shrinking it until it fits in `bytes_max`.
 
-    :raises ValueError: no JPEG is so small.
+    :raises ValueError: even the smallest JPEG is too large.
     """
     small = image.copy()
     for side in range(SIDE_MAX, 0, -32):

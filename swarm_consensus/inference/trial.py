@@ -1,8 +1,7 @@
 """
-Whether a model is good enough to be run: what it makes of a batch that no training has seen.
+Evaluation of a model on a held-out batch before it is used.
 
-The batch is a file of the user's (.npz): what the model is fed with, already pre-processed, and
-the label of each example.
+The batch is a user-provided .npz file with preprocessed model inputs and the label of each example.
 """
 
 from __future__ import annotations
@@ -32,9 +31,9 @@ LABELS = 'labels'
 @value
 class HeldOut:
     """
-    A batch for trials.
+    A held-out evaluation batch.
 
-    :param inputs: shape (examples, numbers of the model's input), of the type of that input.
+    :param inputs: shape (examples, model input size), with the model's input type.
     :param labels: shape (examples,), index of the true label of each.
     """
 
@@ -45,9 +44,9 @@ class HeldOut:
 @value
 class Score:
     """
-    How a model did.
+    Evaluation result of a model.
 
-    :param accuracy: share of the examples whose true label it puts first, 0..1.
+    :param accuracy: top-1 accuracy, 0..1.
     :param loss: mean negative log-likelihood of the true labels at temperature 1, nats.
     """
 
@@ -59,10 +58,10 @@ def load_held_out(path: Path, model: Model) -> HeldOut:
     """
     Read a batch.
 
-    :param path: .npz with `inputs`, shape (examples, ...) with as many numbers an example as the
-        model takes, and `labels`, shape (examples,), indices or names of labels.
-    :param model: that it is for.
-    :raises ModelError: what is wrong with the file, and what to change.
+    :param path: .npz file with `inputs`, shape (examples, ...) matching the model's input size, and
+        `labels`, shape (examples,), as indices or names.
+    :param model: model that the batch is for.
+    :raises ModelError: the file is invalid; the message suggests a fix.
     """
     stated = f'held_out {path}'
     try:
@@ -111,9 +110,9 @@ def _indices(labels: NDArray[Any], names: tuple[str, ...], stated: str) -> NDArr
 
 def score(model: Model, held_out: HeldOut) -> Score:
     """
-    Run a model on a batch, one example at a time; uses its input, so nobody else may meanwhile.
+    Evaluate a model one example at a time; needs exclusive use of its input buffer.
 
-    :raises ModelError: an answer that is no answer: not finite, or not of the declared kind.
+    :raises ModelError: an output is not finite or not of the declared kind.
     """
     buffer = model.preprocessor.buffer
     logits = np.empty((len(held_out.labels), len(model.spec.labels)))
@@ -138,9 +137,9 @@ def score(model: Model, held_out: HeldOut) -> Score:
 
 def objection(new: Score, current: Score, margin: float) -> str:
     """
-    Return why a model should not take the place of another one; '' where it may.
+    Return why a new model should not replace the current one, or '' if it may.
 
-    :param margin: by how much its accuracy may be lower, 0..1.
+    :param margin: allowed accuracy drop, 0..1.
     """
     if new.accuracy >= current.accuracy - margin:
         return ''

@@ -1,10 +1,9 @@
 """
-A thread that always works on the newest frame.
+A thread that always processes the newest frame.
 
-Frames wait in a mailbox with one slot a subject: a frame that comes while an older one of the same
-subject waits takes its place, so what is worked on is never older than one run, and nothing piles
-up. Subjects take turns in the order in which they came. The number of slots is bounded: when all
-are taken, the frame that has waited longest is let go.
+The queue has one slot per subject. A new frame replaces a waiting frame of the same subject, so
+frames are never more than one run old and no backlog builds up. Subjects are served in arrival
+order. When all slots are full, the oldest waiting frame is dropped.
 """
 
 from __future__ import annotations
@@ -22,10 +21,10 @@ class Worker(Generic[Frame]):
     """
     Runs `process` on the newest frame of each subject, at most `rate_max` times a second.
 
-    :param process: called in the thread of the worker; what it raises ends the worker.
-    :param failed: called in that thread with what `process` raised.
-    :param slots: subjects that may wait at once, >= 1.
-    :param rate_max: runs a second, Hz; 0: no limit.
+    :param process: called in the worker thread; an exception stops the worker.
+    :param failed: called in the worker thread with the exception from `process`.
+    :param slots: maximum number of waiting subjects, >= 1.
+    :param rate_max: maximum rate in Hz; 0 means no limit.
     """
 
     def __init__(
@@ -48,23 +47,23 @@ class Worker(Generic[Frame]):
 
     @property
     def superseded(self) -> int:
-        """Frames that a newer one took the place of, or that had to be let go."""
+        """Return the number of frames that were replaced or dropped."""
         return self._superseded
 
     @property
     def running(self) -> bool:
-        """Whether frames are taken."""
+        """Return whether the worker accepts frames."""
         return self._running
 
     def start(self) -> None:
-        """Begin to work; nothing happens if the worker works already."""
+        """Start the thread unless it is already running."""
         if self._thread is None:
             self._running = True
             self._thread = threading.Thread(target=self._work, name='inference', daemon=True)
             self._thread.start()
 
     def stop(self) -> None:
-        """Finish the run under way, forget what waits, and return when the thread is gone."""
+        """Finish the current run, discard the waiting frames and join the thread."""
         with self._condition:
             self._running = False
             self._superseded += len(self._waiting)
@@ -75,18 +74,18 @@ class Worker(Generic[Frame]):
             self._thread = None
 
     def set_rate_max(self, rate_max: float) -> None:
-        """Change the limit, Hz; 0: none."""
+        """Set the rate limit in Hz; 0 disables it."""
         with self._condition:
             self._rate_max = rate_max
             self._condition.notify()
 
     def put(self, subject: str, frame: Frame) -> None:
-        """Leave a frame for the worker; never waits for it. Ignored while it is stopped."""
+        """Queue a frame without blocking; it is ignored if the worker is stopped."""
         with self._condition:
             if not self._running:
                 return
             if subject in self._waiting:
-                # The newer frame keeps the turn of the older one: its subject must not starve.
+                # The new frame keeps the old one's queue position, so its subject does not starve.
                 self._superseded += 1
             elif len(self._waiting) >= self._slots:
                 self._waiting.popitem(last=False)
@@ -100,13 +99,13 @@ class Worker(Generic[Frame]):
             while (frame := self._take(begun)) is not None:
                 begun = time.monotonic()
                 self._process(frame)
-                # Let go of it now, and not when the next one comes: it may be megabytes.
+                # Release the frame now rather than when the next arrives; it may be megabytes.
                 del frame
         except Exception as error:  # noqa: BLE001 -- handed on, not swallowed
             self._failed(error)
 
     def _take(self, begun: float) -> Frame | None:
-        """Wait for a frame and for the rate limit; None when the worker is to end."""
+        """Wait for a frame and for the rate limit; return None when the worker stops."""
         with self._condition:
             while self._running:
                 if not self._waiting:

@@ -1,5 +1,5 @@
 """
-Looking at a swarm while it runs: what `swarm top` and `swarm dashboard` stand on.
+Live monitoring of a swarm, used by `swarm top` and `swarm dashboard`.
 
-`listener.py` hears what the robots publish and keeps the picture (views/).
+`listener.py` subscribes to the robots' topics and maintains the snapshot (views/).
 """

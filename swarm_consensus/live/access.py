@@ -1,4 +1,4 @@
-"""Who may ask the swarm for something by the dashboard: whoever has its token."""
+"""Token-based authorization of dashboard requests."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ import stat
 
 from swarm_consensus.composition.size_limits import SizeLimit
 
-# Whoever guesses a hundred times a second for a year has tried 2**32.
+# For scale: 100 guesses per second for a year cover only 2**32 tokens.
 TOKEN_CHARACTERS_MIN = 16
 _TOKEN_FILE = SizeLimit(1_000_000, 'characters')
 _SCHEME = 'Bearer '
 
 
 class AccessError(ValueError):
-    """A token that is none, or is not kept secret; the text says what to change."""
+    """The token is invalid or not kept secret; the message suggests a fix."""
 
 
 class Access:
     """
-    Compares tokens.
+    Token verifier.
 
-    :param token: '': nobody may ask, the page is read only.
-    :raises AccessError: a token that can be guessed.
+    :param token: the secret token; '' makes the dashboard read-only.
+    :raises AccessError: the token is too short.
     """
 
     def __init__(self, token: str = '') -> None:
@@ -37,14 +37,14 @@ class Access:
 
     @property
     def read_only(self) -> bool:
-        """Whether there is no token."""
+        """Return whether no token is configured."""
         return not self._token
 
     def allows(self, authorization: str) -> bool:
         """
-        Return whether the value of an Authorization header has the token.
+        Return whether an Authorization header value contains the token.
 
-        It takes as long whatever is wrong with a token of the right length.
+        The comparison takes constant time for tokens of the correct length.
         """
         if self.read_only or not authorization.startswith(_SCHEME):
             return False
@@ -54,10 +54,10 @@ class Access:
 
 def token_from(path: Path) -> str:
     """
-    Return the token in a file, which is made with a new one where it is not there.
+    Return the token in a file, creating the file with a new token if it is missing.
 
     :raises AccessError: others may read it, it is too large, or there is no token in it.
-    :raises OSError: it can be neither read nor made.
+    :raises OSError: the file cannot be read or created.
     """
     try:
         descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)

@@ -1,8 +1,8 @@
 """
-Records what the robots say, to users and to each other, for Foxglove and ros2 bag.
+Records the robots' public and internal messages for Foxglove and ros2 bag.
 
-Messages are written as they came, serialized; beside the frames what is in them, as text. What
-view_nodes draw of the swarm is recorded as well.
+Messages are written in serialized form, and frames also as decoded text. The markers of view_nodes
+are recorded too.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from swarm_consensus.recording.growing_file import GrowingFile
 from swarm_consensus.runtime.events import FrameArrived
 
 LOOK_AROUND_S = 0.5
-# What was heard is given to the disk so often.
+# Interval between flushes to disk.
 FLUSH_S = 1.0
 FRAME = MESSAGES + 'Frame'
 TEXT = 'std_msgs/msg/String'
@@ -43,7 +43,7 @@ _RELIABLE = QoSProfile(depth=1000, reliability=ReliabilityPolicy.RELIABLE)
 _LATCHED = QoSProfile(
     depth=1000, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
-# Of these late subscribers are told what was before; changes in thousands are not.
+# Latched message types; high-volume change topics are not latched.
 _KEPT = {
     MESSAGES + name
     for name in ('Decision', 'SwarmStatus', 'MemberEvent', 'Misbehaviour', 'ObjectMap')
@@ -52,15 +52,15 @@ _KEPT = {
 
 class Bag:
     """
-    A new file; nothing that is there is written over.
+    Writer for a new bag file; it never overwrites an existing one.
 
-    :raises OSError: it cannot be made.
-    :ivar kept: how many messages are in the file.
+    :raises OSError: the file cannot be created.
+    :ivar kept: number of messages flushed to the file.
     """
 
     def __init__(self, path: Path) -> None:
         self._file = GrowingFile(path)
-        # Before its release 1.5 mcap ends a chunk only when that is full.
+        # Before version 1.5, mcap writes a chunk only when it is full.
         self._chunks = hasattr(Writer, 'flush')
         self._writer = Writer(cast(IO[bytes], self._file), use_chunking=self._chunks)
         self._writer.start(profile='ros2', library='swarm_consensus')
@@ -73,8 +73,9 @@ class Bag:
         """
         Append a message.
 
-        :param data: serialized, CDR.
-        :param qos: `qos_text` of the publishers; that of a topic's first message is kept.
+        :param data: CDR-serialized message.
+        :param qos: `qos_text` of the publishers; only the value for a topic's first message is
+            stored.
         """
         channel = self._channels.get(topic)
         if channel is None:
@@ -90,9 +91,9 @@ class Bag:
 
     def flush(self) -> None:
         """
-        Have what was appended outlive this program.
+        Flush the appended messages so that they survive a crash of this program.
 
-        :raises OSError: no room; the file ends before it.
+        :raises OSError: the disk is full; these messages are not in the file.
         """
         if self._chunks:
             self._writer.flush()  # type: ignore[no-untyped-call]
@@ -102,9 +103,9 @@ class Bag:
 
     def close(self) -> None:
         """
-        Write the rest, the index and the end.
+        Write the remaining messages, the index and the footer.
 
-        :raises OSError: no room; the file has no index, and ends before the rest.
+        :raises OSError: the disk is full; the file lacks the index and the remaining messages.
         """
         try:
             self._writer.finish()  # type: ignore[no-untyped-call]
@@ -114,16 +115,16 @@ class Bag:
 
     @property
     def topics(self) -> int:
-        """Return how many topics there are messages of."""
+        """Return the number of topics with recorded messages."""
         return len(self._channels)
 
 
 def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], list[str]]) -> None:
     """
-    Write what is heard, until `stop` is set.
+    Record received messages until `stop` is set.
 
-    :param describe: gives what is in a frame, in lines.
-    :raises OSError: no room.
+    :param describe: returns a frame's contents as lines of text.
+    :raises OSError: the disk is full.
     """
     context = make_context()
     node = Node(
@@ -156,7 +157,7 @@ def record(bag: Bag, stop: threading.Event, describe: Callable[[FrameArrived], l
             return
         qos = _LATCHED if kind in _KEPT else _RELIABLE
         if kind in (BELIEF, FRAME, WORKER):
-            # Whoever looks on must not have robots send anything twice.
+            # An observer must not make robots retransmit.
             qos = _BEST_EFFORT
         node.create_subscription(message, topic, receive(topic, kind), qos, raw=True)
 

@@ -1,7 +1,7 @@
 """
-Clients for the requests of the dashboard, one for each robot that is asked.
+Pool of clients for dashboard requests, one per robot.
 
-A request never waits for another robot than its own, and a client is not closed while it is in use.
+A request waits only for its own robot, and a client is never closed while in use.
 """
 
 from __future__ import annotations
@@ -32,20 +32,20 @@ class _Entry:
 
     async def close(self) -> None:
         self.opening.cancel()
-        # The requests that waited for the client have got its error.
+        # The requests that waited for the client have already received its error.
         await asyncio.gather(self.opening, return_exceptions=True)
         await self.client.close()
 
 
 class ClientPool:
-    """Lives in an event loop; `close()` ends it."""
+    """Client pool for use in one event loop; `close()` shuts it down."""
 
     def __init__(self) -> None:
         self._entries: dict[str, _Entry] = {}
         self._closing: set[asyncio.Task[None]] = set()
 
     def connect(self, namespace: str) -> None:
-        """Start to look for a robot, unless there is a working client for it."""
+        """Start connecting to a robot, unless it already has a working client."""
         entry = self._entries.pop(namespace, None)
         if entry is not None and entry.failed:
             self._close(entry)
@@ -59,9 +59,9 @@ class ClientPool:
         self, namespace: str, question: Callable[[AsyncioSwarmClient], Awaitable[T]]
     ) -> T:
         """
-        Ask a robot.
+        Send a request to a robot.
 
-        :raises SwarmClientError: it is not there.
+        :raises SwarmClientError: the robot is unreachable.
         """
         self.connect(namespace)
         entry = self._entries[namespace]
@@ -84,7 +84,7 @@ class ClientPool:
         closing.add_done_callback(self._closing.discard)
 
     async def close(self) -> None:
-        """End the clients."""
+        """Close all clients."""
         while self._entries:
             self._close(self._entries.popitem()[1])
         await asyncio.gather(*self._closing)

@@ -1,4 +1,4 @@
-"""The robots in the ROS graph, found by the types of what their consensus_nodes publish."""
+"""Discovery of robots in the ROS graph by the types that their consensus_nodes publish."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ WORKER = MESSAGES + 'WorkerState'
 
 def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
     """
-    Return the topics of a consensus_node with messages of this package, by topic the type.
+    Return the type of each consensus_node topic that uses this package's messages.
 
-    :param node: any node; it only looks.
-    :param name: of the node that is looked at.
-    :returns: what it publishes, and what others of its robot tell it of their own; {}: no
-        consensus_node, or gone.
+    :param node: any node, used only to query the graph.
+    :param name: name of the node to inspect.
+    :returns: its published topics and its belief and worker inputs; {} if it is not a
+        consensus_node or no longer exists.
     """
     try:
         published = node.get_publisher_names_and_types_by_node(name, namespace)
@@ -30,7 +30,7 @@ def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
         taken = node.get_subscriber_names_and_types_by_node(name, namespace)
     except NodeNameNonExistentError:
         return {}
-    # What it believes and where it is it is told by others of its robot, so it subscribes.
+    # Beliefs and worker state come from the robot's other nodes, so they are subscriptions.
     found = published + [
         (topic, types) for topic, types in taken if BELIEF in types or WORKER in types
     ]
@@ -38,14 +38,14 @@ def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
 
 
 def pictures(node: Node) -> list[str]:
-    """Return the topics on which view_nodes draw swarms."""
+    """Return the marker topics of the view_nodes."""
     return [
         topic
         for topic, types in node.get_topic_names_and_types()
         if MARKERS in types
         and (
             topic.rpartition('/')[2] == MARKERS_TOPIC
-            # swarm.yaml may have given it another name.
+            # swarm.yaml may have renamed the topic.
             or any(at.node_name == VIEW_NODE for at in node.get_publishers_info_by_topic(topic))
         )
     ]

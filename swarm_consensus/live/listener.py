@@ -1,5 +1,5 @@
 """
-Watches a running swarm for programs that are no nodes, in a thread of its own (swarm_observer.py).
+Background observer of a running swarm, for programs that are not nodes (swarm_observer.py).
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from swarm_consensus.views.values import Snapshot
 
 class Listener:
     """
-    A node of its own in a thread of its own; a context manager.
+    Context manager that runs an observer node in its own thread.
 
-    :param swarm: whose robots are looked at; '': the first one that is heard.
-    :param picture: that is told; None: a new one.
+    :param swarm: name of the swarm to observe; '' selects the first one discovered.
+    :param picture: the `Picture` to update; None creates a new one.
     """
 
     def __init__(self, swarm: str = '', picture: Picture | None = None) -> None:
@@ -51,7 +51,7 @@ class Listener:
 
     def __exit__(self, *_: object) -> None:
         self._stopping = True
-        self._executor.create_task(lambda: None)  # ends the wait of spin_once
+        self._executor.create_task(lambda: None)  # wakes up spin_once
         self._thread.join()
         self._observer.close()
         self._executor.shutdown()
@@ -65,18 +65,18 @@ class Listener:
         except BaseException as error:  # noqa: BLE001 -- raised where the picture is looked at
             self._failure = error
 
-    # -- for the other threads ---------------------------------------------------------------------
+    # -- for other threads -------------------------------------------------------------------------
 
     def look(self) -> Snapshot:
         """
-        Return how all stands now.
+        Return the current snapshot.
 
-        :raises RuntimeError: the thread that listens has failed.
+        :raises RuntimeError: the listener thread has failed.
         """
         if self._failure is not None:
             raise RuntimeError('listening to the swarm has failed') from self._failure
         return self._observer.look()
 
     def namespace_of(self, robot: str) -> str:
-        """Return the namespace of a robot of the swarm; '': it was never heard."""
+        """Return the namespace of a robot, or '' if it was never discovered."""
         return self._observer.namespace_of(robot)

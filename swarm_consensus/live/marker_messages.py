@@ -1,4 +1,4 @@
-"""From the markers of a picture to the message that RViz and Foxglove show."""
+"""Conversion of view markers to the message that RViz and Foxglove display."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ _TYPES = {
 
 def marker_array(markers: Iterable[Marker], frame_id: str, stamp: Time) -> MarkerArray:
     """
-    Return the whole picture: it begins by taking away all that was before.
+    Return a complete marker array that starts by deleting all previous markers.
 
-    So whoever hears only the newest message sees what is, and nothing of what was.
+    A subscriber therefore needs only the newest message and shows no stale markers.
     """
     wipe = MarkerMessage(action=MarkerMessage.DELETEALL)
     array = MarkerArray(markers=[wipe])
     numbers: dict[str, int] = {}
     for marker in markers:
-        # RViz tells markers apart by layer and number.
+        # RViz identifies markers by namespace and ID.
         number = numbers[marker.layer] = numbers.get(marker.layer, -1) + 1
         array.markers.append(_message(marker, number))
     for message in array.markers:

@@ -1,9 +1,8 @@
 """
-The dashboard: a page for any browser, and the picture of the swarm over a WebSocket.
+Dashboard server: a web page, and snapshots of the swarm over a WebSocket.
 
-Nothing comes from elsewhere than this server, so it works with no network but the robots'. What
-changes something is behind a token (access.py); a browser sent here by another site is refused,
-and so is one that was told that our address is that site's (DNS rebinding).
+This server provides all assets, so no internet access is needed. Requests that change state need a
+token (access.py). Cross-origin requests and DNS rebinding are rejected.
 """
 
 from __future__ import annotations
@@ -41,15 +40,15 @@ PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})
 REQUEST_BYTES_MAX = 65_536
 VIEWERS_MAX = 64
-# A viewer that takes nothing for so long is let go, s.
+# A viewer that is unresponsive for this many seconds is disconnected.
 HEARTBEAT_S = 10.0
-# Slows down whoever guesses tokens.
+# Slows down attempts to guess the token.
 WRONG_TOKEN_S = 0.5
 ANSWER_S = 10.0
-# How long the answer to a stop may take until it says who is not at rest.
+# Time after which a stop response lists the robots that are not at rest.
 STOP_S = 3.0
-# All that the page needs comes from here, and no other page may frame it. Plotly needs no more: it
-# adds its rules to a sheet of ours. What it would add for maps, as it is loaded, is refused.
+# The page loads only local resources and cannot be framed. Plotly works because it adds its rules
+# to our style sheet; the map styles that it adds on load are blocked.
 HEADERS = {
     'Content-Security-Policy': (
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
@@ -64,10 +63,10 @@ HEADERS = {
 @value
 class Settings:
     """
-    Of a dashboard.
+    Settings of the dashboard.
 
-    :param period_s: between two pictures.
-    :param hosts: names under which a browser may call us; empty: any.
+    :param period_s: interval between snapshots.
+    :param hosts: allowed host names; empty allows any.
     """
 
     period_s: float = 0.5
@@ -75,7 +74,7 @@ class Settings:
 
 
 def plotly_file() -> Path | None:
-    """Return the script of the plotting library, which comes with its Python package, or None."""
+    """Return the path of the script in the plotly Python package, or None."""
     found = find_spec('plotly')
     if found is None or not found.submodule_search_locations:
         return None
@@ -84,15 +83,15 @@ def plotly_file() -> Path | None:
 
 
 def document(snapshot: Snapshot) -> bytes:
-    """Return a picture as JSON; what is no finite number is null."""
+    """Serialize a snapshot as JSON; non-finite numbers become null."""
     return msgspec.json.encode(snapshot)
 
 
 class Dashboard:
     """
-    Serves one picture to many browsers.
+    Web application that serves the same snapshot to many browsers.
 
-    :param listener: entered.
+    :param listener: a listener whose context has been entered.
     """
 
     def __init__(self, listener: Listener, access: Access, settings: Settings) -> None:
@@ -100,14 +99,14 @@ class Dashboard:
         self._access = access
         self._settings = settings
         self._clients = ClientPool()
-        # No other request can delay or break the clients of the stop button.
+        # The stop button has its own clients, so other requests cannot delay or break it.
         self._stop_clients = ClientPool()
         self._last_picture: Snapshot | None = None
         self._viewers: set[web.WebSocketResponse] = set()
         self._feeding: asyncio.Task[None] | None = None
 
     def app(self) -> web.Application:
-        """Return the application; who runs it also ends it."""
+        """Return the application; the caller runs it and shuts it down."""
         app = web.Application(middlewares=[self._check], client_max_size=REQUEST_BYTES_MAX)
         app.router.add_get('/', self._index)
         app.router.add_get('/api/picture', self._picture)
@@ -135,7 +134,7 @@ class Dashboard:
     async def _clean_up(self, _app: web.Application) -> None:
         await asyncio.gather(self._clients.close(), self._stop_clients.close())
 
-    # -- who may come in ---------------------------------------------------------------------------
+    # -- access control ----------------------------------------------------------------------------
 
     @web.middleware
     async def _check(
@@ -157,13 +156,13 @@ class Dashboard:
             await asyncio.sleep(WRONG_TOKEN_S)
             raise _refusal(web.HTTPUnauthorized, 'the token is wrong')
 
-    # -- looking -----------------------------------------------------------------------------------
+    # -- read-only requests ------------------------------------------------------------------------
 
     async def _index(self, _request: web.Request) -> web.StreamResponse:
         return web.FileResponse(PAGE / 'index.html')
 
     async def _look(self) -> Snapshot:
-        # It takes a while with a hundred robots, and others wait.
+        # With a hundred robots, this is slow enough to block other requests.
         self._last_picture = await asyncio.to_thread(self._listener.look)
         return self._last_picture
 
@@ -179,7 +178,7 @@ class Dashboard:
         path = plotly_file()
         if path is None:
             raise web.HTTPNotFound(text='plotly is not installed')
-        # It is large: a browser keeps it, and asks whether it is another one by now.
+        # The file is large, so let browsers cache and revalidate it.
         return web.FileResponse(path, headers={'Cache-Control': 'no-cache'})
 
     async def _live(self, request: web.Request) -> web.StreamResponse:
@@ -191,7 +190,7 @@ class Dashboard:
         if self._feeding is None or self._feeding.done():
             self._feeding = asyncio.create_task(self._feed())
         try:
-            # Nothing is expected from there but the end.
+            # Ignore incoming messages until the connection closes.
             async for _ in viewer:
                 pass
         finally:
@@ -199,22 +198,22 @@ class Dashboard:
         return viewer
 
     async def _feed(self) -> None:
-        """Send the picture to all that look, as long as anybody does."""
+        """Send snapshots to all viewers as long as there are any."""
         busy: dict[web.WebSocketResponse, asyncio.Task[None]] = {}
         while self._viewers:
             picture = await self._look()
             namespace = self._listener.namespace_of(picture.to_ask)
             if namespace and not self._access.read_only:
-                # Discovery takes up to seconds, so it is done before the button is pressed.
+                # Discovery can take seconds, so connect before the button is pressed.
                 self._stop_clients.connect(namespace)
             text = document(picture).decode()
             busy = {viewer: task for viewer, task in busy.items() if not task.done()}
             for viewer in self._viewers - busy.keys():
-                # Who is slow misses pictures and holds up nobody.
+                # A slow viewer skips snapshots and does not block the others.
                 busy[viewer] = asyncio.create_task(_send(viewer, text))
             await asyncio.sleep(self._settings.period_s)
 
-    # -- asking ------------------------------------------------------------------------------------
+    # -- requests to the swarm ---------------------------------------------------------------------
 
     async def _propose(self, request: web.Request) -> web.StreamResponse:
         await self._authorize(request)
@@ -275,7 +274,7 @@ class Dashboard:
             self._stop_clients,
             picture,
             lambda client: client.fleet.stop(timeout=STOP_S),
-            # Without robots in it, it only says that no answer came.
+            # A result without robots means that there was no response.
             lambda motion: bool(motion.robots),
         )
         moving = [
@@ -294,7 +293,7 @@ class Dashboard:
     async def _release(self, request: web.Request) -> web.StreamResponse:
         await self._authorize(request)
         fields = await _fields(request, stops=list)
-        # Without it, all that the robot knows which is asked.
+        # Without this field, release all stops that the queried robot knows.
         stops = fields.get('stops')
         if stops == []:
             raise _refusal(web.HTTPBadRequest, 'no stop is known here')
@@ -311,7 +310,7 @@ class Dashboard:
         )
 
     async def _questions(self, request: web.Request) -> web.StreamResponse:
-        # What assistants write is only for those who may answer.
+        # Only users who may answer can read the assistants' questions.
         await self._authorize(request)
         await _fields(request)
         questions = await self._ask_any(questions_now)
@@ -346,9 +345,10 @@ class Dashboard:
         answered: Callable[[T], bool] = lambda _: True,
     ) -> T:
         """
-        Ask the leader, or the next robot if that one is gone.
+        Send a request to the leader, falling back to the other robots in turn.
 
-        :param answered: whether what came back is an answer; else the next robot is asked, too.
+        :param answered: returns whether a result counts as an answer; if not, the next robot is
+            tried.
         """
         heard = [row.robot for row in picture.robots if row.heard]
         reason = NO_ROBOT
@@ -369,7 +369,7 @@ class Dashboard:
         raise _refusal(web.HTTPServiceUnavailable, reason)
 
     async def _whom(self, robot: str) -> tuple[str, str]:
-        """Return the robot that is to be asked, and its namespace; '': the leader, or any."""
+        """Return the target robot and its namespace; '' selects the leader or any robot."""
         if not robot:
             robot = (await self._look()).to_ask
             if not robot:
@@ -384,7 +384,7 @@ async def _send(viewer: web.WebSocketResponse, text: str) -> None:
     try:
         await viewer.send_str(text)
     except (ConnectionError, RuntimeError):
-        # Gone meanwhile; its handler ends by itself.
+        # The viewer has disconnected; its handler exits on its own.
         if not viewer.closed:
             raise
 
@@ -406,7 +406,7 @@ async def _fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     """
     Return the fields of the JSON object in a request.
 
-    :param kinds: the fields that there may be, and their types.
+    :param kinds: allowed fields and their types.
     """
     if request.content_type != 'application/json':
         raise _refusal(web.HTTPUnsupportedMediaType, 'send application/json')

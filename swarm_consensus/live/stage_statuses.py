@@ -8,7 +8,7 @@ from swarm_consensus.views.detectors import STAGES, StageStatus
 
 
 def stage_status(status: DiagnosticStatus) -> StageStatus | None:
-    """Return a status as a value; None if it is not about a stage of perception."""
+    """Parse a diagnostic status; return None if it is not from a perception stage."""
     node, _, stage = status.name.partition(': ')
     if stage not in STAGES:
         return None

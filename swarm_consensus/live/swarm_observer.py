@@ -1,9 +1,8 @@
 """
-Hears what the robots of a swarm publish, by a node of the caller's, and keeps the picture of it.
+Observer that subscribes to a swarm's topics on the caller's node and builds snapshots.
 
-It takes part in nothing: it subscribes to what is for users anyway, and asks one robot for its
-tasks and missions. The robots are found in the ROS graph by the types of their topics, so renamed
-topics and other namespaces are found as well.
+It is passive: it subscribes to the public topics and queries one robot for tasks and missions.
+Robots are discovered by their topic types, so renamed topics and other namespaces also work.
 """
 
 from __future__ import annotations
@@ -44,13 +43,13 @@ from swarm_consensus.views.values import MissionLine, ObjectLine, Snapshot, Task
 LOOK_AROUND_S = 0.5
 ASK_S = 1.0
 ANSWER_S = 3.0
-# Decisions of a robot of another swarm, or that was not heard to say its name yet.
+# Maximum number of buffered decisions from a robot whose swarm is different or still unknown.
 EARLY_MAX = 100
-# A swarm of which nobody was heard for so long has ended, if another one runs.
+# A swarm that is silent for this long counts as ended if another one is running.
 ENDED_S = 10.0
-# Anybody may publish diagnostics; what was forgotten comes again within a second.
+# Cache limit, since any node may publish diagnostics. Dropped entries return within a second.
 SIGHTS_MAX = 10_000
-# A robot that takes tasks says about once a second where it is.
+# A robot that accepts tasks reports its position about once a second.
 WORKER_AGE_MAX_S = 5.0
 
 _TYPES = {
@@ -64,7 +63,7 @@ _TYPES = {
 _LATCHED = QoSProfile(
     depth=100, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
-# Whoever looks on must not hold up a robot, nor have anything sent twice.
+# An observer must not block a robot or cause retransmissions.
 _NEWEST = QoSProfile(depth=10, reliability=ReliabilityPolicy.BEST_EFFORT)
 # All nodes of all robots share the topic.
 _MANY = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
@@ -81,14 +80,14 @@ _QOS = {
 @dataclass(slots=True)
 class _Station:
     """
-    A consensus_node in the graph; whose it is, its first status says.
+    A consensus_node in the graph; its first status identifies the robot and swarm.
 
-    :param heard_s: when it last told its status, of a steady clock.
+    :param heard_s: steady-clock time of its last status.
     :param early_radio: a radio status that waits for the first status of its boot.
-    :param odom_m: where its robot's odometry has it, in `odom_frame`; None: not heard of yet.
-    :param worker_m: where it says that it is, for tasks; `worker_s` is when, of a steady clock.
-    :param stops: that hold there.
-    :param hold: why the robot must not move; '': it may.
+    :param odom_m: odometry position in `odom_frame`; None if none was received yet.
+    :param worker_m: position reported for tasks; `worker_s` is its steady-clock time.
+    :param stops: stops that are active on the robot.
+    :param hold: why the robot must not move; '' if it may.
     """
 
     namespace: str
@@ -108,13 +107,13 @@ class _Station:
 
 class SwarmObserver:
     """
-    Of a node that another one makes and spins; `close()` undoes all.
+    Swarm observer on a node that the caller creates and spins; `close()` detaches it.
 
-    :param swarm: whose robots are looked at; '': the first one that is heard, or one that runs
-        where it has ended.
-    :param picture: that is told; None: a new one.
-    :param odom: topic of the odometry of each robot, relative to its namespace; '': not heard.
-    :param frame_id: frame that places are wanted in.
+    :param swarm: name of the swarm to observe; '' selects the first one discovered, and switches if
+        it ends.
+    :param picture: the `Picture` to update; None creates a new one.
+    :param odom: odometry topic relative to each robot's namespace; '' disables it.
+    :param frame_id: target frame for positions.
     """
 
     def __init__(
@@ -131,7 +130,7 @@ class SwarmObserver:
         self._picture = picture or Picture()
         self._odom = odom
         self._frame_id = frame_id
-        # Others may look from threads of theirs.
+        # Other threads may read the state.
         self._lock = threading.Lock()
         self._stations: dict[str, _Station] = {}
         self._subscriptions: list[Any] = []
@@ -139,12 +138,12 @@ class SwarmObserver:
         self._waiting = 0
         self._work = Work()
         self._problems = {'tasks': '', 'missions': ''}
-        # Of each robot of any swarm, by both names.
+        # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], Sighted] = {}
         self._detectors = Detectors()
         self._odd: set[str] = set()
         self._closed = False
-        # Of the machine's clock: in a simulation that stands still people look on all the same.
+        # Use the steady clock so that the view keeps updating while a simulation is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         self._timers = [
             node.create_timer(LOOK_AROUND_S, lambda: self._look_around(), clock=clock),
@@ -153,7 +152,7 @@ class SwarmObserver:
         self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
 
     def close(self) -> None:
-        """Hear nothing any more; not while a callback of the node runs."""
+        """Remove all subscriptions and timers; do not call this while a callback runs."""
         self._closed = True
         while self._timers:
             self._node.destroy_timer(self._timers.pop())
@@ -163,10 +162,10 @@ class SwarmObserver:
             self._asked.close()
             self._asked = None
 
-    # -- for all threads ---------------------------------------------------------------------------
+    # -- thread-safe methods -----------------------------------------------------------------------
 
     def look(self) -> Snapshot:
-        """Return how all stands now."""
+        """Return the current snapshot."""
         with self._lock:
             others = self._running().keys() - {self._swarm}
             namespaces = {each.robot: each.namespace for each in self._ours()}
@@ -179,16 +178,16 @@ class SwarmObserver:
         return replace(picture, places=self.places(), stops=tuple(sorted(stops)), alarms=alarms)
 
     def namespace_of(self, robot: str) -> str:
-        """Return the namespace of a robot of the swarm; '': it was never heard."""
+        """Return the namespace of a robot, or '' if it was never discovered."""
         with self._lock:
             return next((each.namespace for each in self._ours() if each.robot == robot), '')
 
     def places(self) -> dict[str, Place]:
         """
-        Return where robots are, m, as far as they tell it.
+        Return the positions that the robots report, in metres.
 
-        What a robot says for tasks comes first, since that is in the frame of the tasks. Its
-        odometry says it where that is in the frame that is wanted, or in none that it names.
+        The position reported for tasks takes precedence, since it is in the task frame. Odometry is
+        used only if its frame is the target frame or empty.
         """
         oldest = time.monotonic() - WORKER_AGE_MAX_S
         found = {}
@@ -202,7 +201,7 @@ class SwarmObserver:
         return found
 
     def moved(self) -> dict[str, Place]:
-        """Return how far robots have come, m, whose odometry is in a frame of its own (REP 105)."""
+        """Return the displacement in m of robots whose odometry has its own frame (REP 105)."""
         with self._lock:
             return {
                 each.robot: each.odom_m
@@ -211,7 +210,7 @@ class SwarmObserver:
             }
 
     def _running(self) -> Counter[str]:
-        """Return the swarms of which somebody is heard, with the number of robots."""
+        """Return the running swarms with their number of reporting robots."""
         since = time.monotonic() - ENDED_S
         return Counter(each.swarm for each in self._stations.values() if each.heard_s >= since)
 
@@ -224,7 +223,7 @@ class SwarmObserver:
 
     def _look_around(self) -> None:
         if self._closed:
-            # An executor may have the timer at hand that is destroyed meanwhile.
+            # The executor may already hold the timer when it is destroyed.
             return
         self._follow()
         for name, namespace in self._node.get_node_names_and_namespaces():
@@ -247,7 +246,7 @@ class SwarmObserver:
                     self._subscribe(station, topic, _TYPES[kind])
 
     def _follow(self) -> None:
-        """Turn from a swarm that has ended to one that runs, unless somebody chose it."""
+        """Switch from an ended swarm to a running one, unless the swarm was set explicitly."""
         with self._lock:
             running = self._running()
             if self._chosen or not running or self._swarm in running:
@@ -270,7 +269,7 @@ class SwarmObserver:
     def _hear(self, kind: Any, topic: str, receive: Callable[[Any], None], qos: QoSProfile) -> None:
         self._subscriptions.append(self._node.create_subscription(kind, topic, receive, qos))
 
-    # -- what they say -----------------------------------------------------------------------------
+    # -- subscription callbacks --------------------------------------------------------------------
 
     def _on_status(self, station: _Station, message: SwarmStatus) -> None:
         try:
@@ -375,7 +374,7 @@ class SwarmObserver:
     # -- tasks and missions ------------------------------------------------------------------------
 
     def _ask(self) -> None:
-        """Ask one robot, the leader where it is heard, unless an answer is still awaited."""
+        """Query one robot, preferably the leader, unless a response is still pending."""
         if self._waiting or self._closed:
             return
         robot = self.look().to_ask
@@ -386,7 +385,7 @@ class SwarmObserver:
             if self._asked is not None:
                 self._asked.close()
             self._asked = SwarmClient(self._node, namespace=namespace, discovery_timeout=ANSWER_S)
-            # Another robot may have no map.
+            # The new robot may have no map.
             with self._lock:
                 self._picture.tell_objects(())
             self._asked.objects.on_map(self._on_map)
@@ -397,7 +396,7 @@ class SwarmObserver:
         missions.add_done_callback(lambda call: self._on_answer(robot, 'missions', call))
 
     def _on_map(self, found: ObjectList) -> None:
-        # In another frame than what is drawn, they would stand anywhere.
+        # Objects in a different frame would be drawn at wrong positions.
         fits = self._frame_id in ('', found.frame)
         with self._lock:
             self._picture.tell_objects(_object_lines(found) if fits else ())
@@ -406,14 +405,14 @@ class SwarmObserver:
         self._waiting -= 1
         if call.cancelled():
             return
-        # Taken in any case: else Python complains of it where the client is closed.
+        # Always retrieve the exception, or Python warns about it when the client is closed.
         error = call.exception()
         if self._closed:
             return
         answer = None if error is not None else call.result()
         work = replace(self._work, robot=robot)
         if answer is None or not answer.status.answered:
-            # What was known stays, and says so.
+            # Keep the last known data and report the problem.
             self._problems[what] = str(error) if answer is None else answer.reason
         elif isinstance(answer, TaskList):
             self._problems[what] = ''
@@ -428,7 +427,7 @@ class SwarmObserver:
 
 
 def _place(message: Point | WorkerState) -> Place | None:
-    """Return where somebody says that it is; None: nowhere that can be drawn."""
+    """Return the position in a message, or None if it is not finite."""
     place = (message.x, message.y, message.z)
     return place if all(math.isfinite(each) for each in place) else None
 

@@ -1,8 +1,8 @@
 """
-view_node: the picture of a swarm as markers for RViz and Foxglove.
+view_node: publishes the state of a swarm as markers for RViz and Foxglove.
 
-It looks on as `swarm top` does: it takes part in nothing, finds the robots by the types of their
-topics, and asks one of them for its tasks. It finds and hears robots only while it is active.
+Like `swarm top`, it is a passive observer: it discovers robots by their topic types and queries one
+of them for tasks. It does so only while it is active.
 """
 
 from __future__ import annotations
@@ -28,15 +28,15 @@ from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.views.markers import Marker, markers
 
-# Longest wait at the end for viewers to hear that there is no picture any more, s.
+# Maximum wait in seconds at shutdown for viewers to receive the empty marker array.
 LEAVE_S = 1.0
 
 
 class ViewNode(ManagedNode):
     """
-    The lifecycle node; docs/interfaces.md has its topics, docs/parameters.md its parameters.
+    The lifecycle node; see docs/interfaces.md (topics) and docs/parameters.md.
 
-    :param arguments: as for rclpy's node.
+    :param arguments: passed to rclpy's node.
     """
 
     def __init__(self, **arguments: Any) -> None:
@@ -63,7 +63,7 @@ class ViewNode(ManagedNode):
                 validate_topic_name(odom)
             except InvalidTopicNameException as error:
                 raise StartError(f"odom is '{odom}': {error}") from None
-        # Whoever comes late has the picture at once; each one is the whole.
+        # Each message is complete, so late subscribers need only the latest one.
         newest = QoSProfile(
             depth=1,
             reliability=ReliabilityPolicy.RELIABLE,
@@ -75,7 +75,7 @@ class ViewNode(ManagedNode):
             newest,
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
-        # On the machine's clock: a simulation that stands still is looked at, too.
+        # Use the steady clock so that markers are published while a simulation is paused.
         self._timer = self.create_timer(
             values['period'], self._publish, clock=Clock(clock_type=ClockType.STEADY_TIME)
         )
@@ -95,7 +95,7 @@ class ViewNode(ManagedNode):
         until = time.monotonic() + LEAVE_S
 
         def gone() -> bool:
-            # A process that ends at once takes what it has just published with it.
+            # Exiting immediately would lose the message that was just published.
             at_once = Duration(nanoseconds=0)
             return bool(self._publisher.wait_for_all_acked(at_once)) or time.monotonic() > until
 
@@ -110,7 +110,7 @@ class ViewNode(ManagedNode):
         self._timer.cancel()
         self._observer.close()
         self._observer = None
-        # What nobody keeps true any more must not stand there as if it were.
+        # Clear the markers, since they are no longer updated.
         self._draw(())
 
     def release(self) -> None:

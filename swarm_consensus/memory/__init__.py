@@ -1,1 +1,1 @@
-"""What a robot remembers, on its own disk: notes, and what has happened, to be found by meaning."""
+"""Recall: a robot's notes and events, stored on its disk and searchable by meaning."""

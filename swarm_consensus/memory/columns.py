@@ -1,4 +1,4 @@
-"""A table in RAM, as one numpy array for each column."""
+"""An in-memory table with one numpy array per column."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ Array = np.ndarray[Any, np.dtype[Any]]
 
 class Columns:
     """
-    Rows that are added at the end.
+    Column-oriented table whose rows are appended at the end.
 
-    :param empty: each column, without rows.
+    :param empty: an empty array for each column.
     """
 
     def __init__(self, **empty: Array) -> None:
@@ -39,6 +39,6 @@ class Columns:
             self[name][begin:] = np.asarray(values[name], column.dtype)
 
     def keep(self, stays: Array) -> None:
-        """Remove all rows but some."""
+        """Keep only the rows selected by a mask."""
         self._columns = {name: self[name][stays] for name in self._columns}
         self._count = int(stays.sum())

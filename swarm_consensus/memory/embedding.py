@@ -1,8 +1,8 @@
 """
-Sentences as vectors: of sentences that mean the same, they point the same way.
+Sentence embeddings: sentences with similar meanings get similar vectors.
 
-A model is a sentence transformer that was exported to ONNX, as model hubs have them by the hundred
-(Reimers and Gurevych, "Sentence-BERT", 2019): `tokenizer.json` and an ONNX file in one folder.
+A model is a sentence transformer exported to ONNX, as commonly found on model hubs (Reimers and
+Gurevych, "Sentence-BERT", 2019): a directory with `tokenizer.json` and an ONNX file.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ from swarm_consensus.memory.errors import LanguageModelError
 
 Vectors = np.ndarray[tuple[int, int], np.dtype[np.float32]]
 
-# Where exports to ONNX have the model, the smallest first.
+# Model paths in common ONNX exports, smallest first.
 MODEL_FILES = ('model.onnx', 'onnx/model_quantized.onnx', 'onnx/model.onnx')
 TOKENIZER_FILE = 'tokenizer.json'
-# What comes after so many tokens says little more, and costs as much.
+# Further tokens add little information at the same cost.
 TOKENS_MAX = 128
 
 
 def model_folder(name: str) -> Path:
     """
-    Return the folder of a model, which is downloaded if it is not here yet.
+    Return the directory of a model, downloading the model if necessary.
 
-    :param name: a folder, or the name of a model on the Hugging Face hub.
-    :raises LanguageModelError: it is neither.
+    :param name: a directory, or the name of a model on the Hugging Face hub.
+    :raises LanguageModelError: the name is neither a directory nor a downloadable model.
     """
     folder = Path(name).expanduser()
     if folder.is_dir():
@@ -56,10 +56,10 @@ _MISSING = 'the language model needs tokenizers: pip install tokenizers~=0.20'
 
 class Embedder:
     """
-    A language model.
+    A sentence embedding model.
 
-    :param folder: of its files.
-    :raises LanguageModelError: they are not there, or are no such model.
+    :param folder: directory of the model files.
+    :raises LanguageModelError: the files are missing or are not a sentence transformer.
     """
 
     def __init__(self, folder: Path) -> None:
@@ -73,7 +73,7 @@ class Embedder:
                 f'{folder}: needs {TOKENIZER_FILE} and one of {", ".join(MODEL_FILES)}'
             )
         options = onnxruntime.SessionOptions()
-        # Beside the models of the sensors, and in no hurry.
+        # Embedding is not urgent and shares the CPU with the sensor models.
         options.intra_op_num_threads = 1
         try:
             self._tokenizer: Any = Tokenizer.from_file(str(folder / TOKENIZER_FILE))
@@ -89,7 +89,7 @@ class Embedder:
             raise LanguageModelError(f'{path}: is no sentence transformer: {reason}') from None
 
     def embed(self, texts: Sequence[str]) -> Vectors:
-        """Return a vector of length 1 for each text."""
+        """Return a unit vector for each text."""
         encoded = self._tokenizer.encode_batch(list(texts))
         mask = np.array([each.attention_mask for each in encoded], np.int64)
         given = {
@@ -99,7 +99,7 @@ class Embedder:
         }
         output = self._session.run(None, {name: given[name] for name in self._inputs})[0]
         if output.ndim == 3:
-            # Of each token: the sentence is their mean.
+            # The output is per token, so average it to get the sentence vector.
             weights = mask[:, :, None].astype(np.float32)
             output = (output * weights).sum(axis=1) / weights.sum(axis=1)
         lengths = np.maximum(np.linalg.norm(output, axis=1, keepdims=True), 1e-9)

@@ -1,13 +1,13 @@
-"""What can be wrong with the memories of a robot."""
+"""Errors of the memory store and its language model."""
 
 
 class MemoryStoreError(Exception):
-    """The file cannot be used, or has no room; says which one and why."""
+    """The file is unusable or the disk is full; the message gives the path and reason."""
 
 
 class MemoryStoreDamaged(MemoryStoreError):
-    """What was written is not what is read."""
+    """The file is corrupt."""
 
 
 class LanguageModelError(Exception):
-    """The language model cannot be used; says why, and what it takes."""
+    """The language model is unusable; the message gives the reason and the fix."""

@@ -1,9 +1,8 @@
 """
-What memories are found by, in RAM: a search looks at every one of them.
+In-memory search index of the memories; a search scans all of them.
 
-For 100,000 memories with vectors of 384 numbers that takes some 20 ms and 150 MB, and nothing is
-missed. The score of a memory does not depend on what else a robot remembers, so those of several
-robots can be compared.
+For 100,000 memories with 384-dimensional vectors, an exact search takes about 20 ms and 150 MB. A
+memory's score does not depend on other memories, so scores from different robots are comparable.
 """
 
 from __future__ import annotations
@@ -20,14 +19,14 @@ from swarm_consensus.protocols.names import folded
 from swarm_consensus.protocols.recall import Found, Grouping, Memory, Query
 from swarm_consensus.protocols.recall.messages import OBJECT_KIND, SCORE, SCORE_TIE
 
-# What the words of a question count, beside what they mean.
+# Weight of word matches relative to semantic similarity.
 WORDS_WEIGHT = 0.3
-# Below it, two texts have nothing to do with each other.
+# Texts that score below this are unrelated.
 SCORE_MIN = 0.15
 
 
 def event_hash(event: str) -> int:
-    """Return the hash by which robots know that they remember the same."""
+    """Return the hash that identifies the same event across robots."""
     if not event:
         return 0
     return int.from_bytes(blake2b(event.encode(), digest_size=8).digest(), 'little')
@@ -35,9 +34,9 @@ def event_hash(event: str) -> int:
 
 class Index:
     """
-    The memories of a robot and their relations, in the order of their numbers.
+    Index of a robot's memories and their relations, sorted by number.
 
-    :param size: of the vectors; 0: there is no language model.
+    :param size: vector dimension; 0 if there is no language model.
     """
 
     def __init__(self, size: int) -> None:
@@ -68,7 +67,7 @@ class Index:
         return self._rows['number']
 
     def add(self, memories: Sequence[Memory], vectors: Array | None) -> None:
-        """Take in memories, whose numbers are above all before."""
+        """Add memories whose numbers are higher than all existing ones."""
         self._rows.add(
             len(memories),
             number=[each.number for each in memories],
@@ -92,19 +91,19 @@ class Index:
         )
 
     def _name(self, name: str) -> int:
-        """Return the number that stands for a name."""
+        """Return the integer ID of a name."""
         return self._names.setdefault(name, len(self._names))
 
     def _is_one_of(self, column: Array, names: Iterable[str]) -> Array:
         return np.isin(column, [self._names[name] for name in names if name in self._names])
 
     def forget(self, numbers: Collection[int]) -> None:
-        """Leave memories out from now on."""
+        """Remove memories from the index."""
         for table in (self._rows, self._edges):
             table.keep(~np.isin(table['number'], list(numbers)))
 
     def old(self, rules: Mapping[str, KindRules], now_ns: int, count_max: int) -> list[int]:
-        """Return the numbers of the memories that are to be forgotten by now."""
+        """Return the numbers of the memories that exceed the age or count limit."""
         gone = np.zeros(len(self), bool)
         gone[: max(0, len(self) - count_max)] = True
         for kind, each in rules.items():
@@ -113,10 +112,10 @@ class Index:
                 gone |= (self._rows['folded_kind'] == self._name(folded(kind))) & too_old
         return list(map(int, self._rows['number'][gone]))
 
-    # -- to search --------------------------------------------------------------------------------
+    # -- searching ---------------------------------------------------------------------------------
 
     def may_know(self, robots: Set[str], rules: Mapping[str, KindRules], now_ns: int) -> Array:
-        """Return which memories all of some other robots may know."""
+        """Return a mask of the memories that may be shared with all of the given robots."""
         known = np.ones(len(self), bool)
         for kind, each in rules.items() if robots else ():
             of_kind = self._rows['folded_kind'] == self._name(folded(kind))
@@ -127,13 +126,13 @@ class Index:
                 corners = np.array(each.private_area).reshape(2, 2)
                 place = self._rows['place']
                 inside = (place >= corners.min(axis=0)) & (place <= corners.max(axis=0))
-                # What has no place may have been there.
+                # A memory without a position may be from the private area.
                 hidden |= inside.all(axis=1) | np.isnan(place[:, 0])
             known &= ~(of_kind & hidden)
         return known
 
     def among(self, numbers: Collection[int], allowed: Array) -> list[int]:
-        """Return those of some numbers whose memories are here, and allowed."""
+        """Return those of the given numbers whose memories exist and are allowed."""
         wanted = np.isin(self._rows['number'], list(numbers))
         return list(map(int, self._rows['number'][wanted & allowed]))
 
@@ -145,12 +144,12 @@ class Index:
         words: Iterable[tuple[Array, float, bool]],
     ) -> tuple[Found, ...]:
         """
-        Return what fits a question best.
+        Return the best matches for a query.
 
-        :param allowed: which memories may be found.
-        :param similar: the vector of its text; None: only its words count.
-        :param words: for each word of its text, the numbers of the memories that have it, its
-            share of the text, and whether it must occur.
+        :param allowed: mask of the memories that may be returned.
+        :param similar: embedding of the query text; None matches by words only.
+        :param words: for each query word: the numbers of the memories that contain it, its weight
+            and whether it is required.
         """
         rows = self._rows
         fits = allowed & (rows['time_ns'] <= query.to_ns) if query.to_ns else allowed.copy()
@@ -167,7 +166,8 @@ class Index:
                     fits &= np.isin(self.numbers, numbers)
             if similar is not None:
                 share *= WORDS_WEIGHT
-                # Row by row: for one matrix product the threads of BLAS take three times the CPU.
+                # Multiply row by row: a single matrix product uses three times the CPU in BLAS
+                # threads.
                 share += (rows['vector'][:, None] @ similar)[:, 0]
             fits &= share > (SCORE_MIN if similar is not None else 0.0)
             scores = np.maximum(np.rint(share * SCORE), 0).astype(np.int64)
@@ -187,7 +187,7 @@ class Index:
         if len(places) > count:
             least = np.partition(scores[places], -count)[-count]
             places = places[scores[places] >= least]
-        # The newest of those that fit equally well.
+        # Break ties in favour of the newest.
         order = np.lexsort((-places, -self._rows['time_ns'][places], -scores[places]))
         best: Array = places[order[:count]]
         return best
@@ -207,7 +207,7 @@ class Index:
             xs, ys = rows['place'][fits].T
             inside = np.zeros(len(xs), bool)
             for x, y, distance in area:
-                # Where no place is known, nothing is near.
+                # Memories without a position never match an area.
                 close = np.flatnonzero((xs >= x - distance) & (xs <= x + distance))
                 inside[close] |= np.hypot(xs[close] - x, ys[close] - y) <= distance
             fits[np.flatnonzero(fits)] = inside
@@ -221,10 +221,10 @@ class Index:
             wanted &= self._is_one_of(self._edges['target'], query.targets)
         return wanted
 
-    # -- several memories as one ------------------------------------------------------------------
+    # -- grouping ----------------------------------------------------------------------------------
 
     def _joined(self, query: Query) -> Array:
-        """Return which memories count as one with the others of their thing."""
+        """Return a mask of the memories that are grouped by the object they describe."""
         joined: Array = self._rows['thing'] != 0
         if query.grouping is Grouping.TARGETS:
             return np.zeros_like(joined)
@@ -233,7 +233,7 @@ class Index:
         return joined
 
     def _best_of_things(self, fits: Array, joined: Array, scores: Array) -> Array:
-        """Leave out the memories of a thing that fit clearly worse than its best."""
+        """Drop an object's memories that score clearly worse than its best one."""
         places = np.flatnonzero(fits & joined)
         things, thing = np.unique(self._rows['thing'][places], return_inverse=True)
         best = np.zeros(len(things), np.int64)
@@ -256,7 +256,7 @@ class Index:
         return left
 
     def _newest(self, places: Array, groups: Array) -> Array:
-        """Return the newest memory of each group; of two of one time, the later corrects."""
+        """Return the newest memory of each group; at equal times, the later entry wins."""
         order = np.argsort(self._rows['time_ns'][places], kind='stable')[::-1]
         _, first = np.unique(groups[order], return_index=True)
         newest: Array = places[order[first]]

@@ -1,4 +1,4 @@
-"""What may leave a robot, to whom, and when it is forgotten."""
+"""Sharing and retention rules for memories."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ NOTE = 'note'
 
 
 def stored_kind(given: str) -> str:
-    """Return the kind that a memory gets. A blank one is a note, so the rules for notes apply."""
+    """Return the kind to store. A blank kind becomes a note, so the rules for notes apply."""
     return given if folded(given) else NOTE
 
 
@@ -20,11 +20,11 @@ class KindRules:
     """
     The rules for memories of one kind.
 
-    :param shared: other robots may know them.
-    :param shared_with: only these may; (): all.
-    :param private_area: what was in there stays: x and y of one corner, then of the other, m.
-    :param shared_after_ns: only what is older than this may be known.
-    :param keep_ns: older ones are forgotten; 0: none is for its age.
+    :param shared: whether they may be shared with other robots.
+    :param shared_with: robots that they may be shared with; () means all.
+    :param private_area: area whose memories are never shared: x and y of two opposite corners, m.
+    :param shared_after_ns: minimum age before a memory is shared.
+    :param keep_ns: maximum age before a memory is deleted; 0 means no limit.
     """
 
     shared: bool = True
@@ -34,5 +34,5 @@ class KindRules:
     keep_ns: int = 0
 
     def allows(self, robots: Set[str]) -> bool:
-        """Return whether all of some robots may know memories of this kind at all."""
+        """Return whether memories of this kind may be shared with all of the given robots."""
         return self.shared and (not self.shared_with or robots <= set(self.shared_with))

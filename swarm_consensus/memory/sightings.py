@@ -1,8 +1,8 @@
 """
-From the map of objects to memories: what this robot has seen, where, and when.
+Converts the object map into memories of what this robot saw, where and when.
 
-A memory has the time at which the robot saw the object. What the team finds out later, such as a
-better label, corrects it under the same time.
+A memory is stamped with the time of the sighting. Later corrections, such as a better label, keep
+that timestamp.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ from swarm_consensus.protocols.recall.messages import (
 from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
-# An object that has moved less is where it was.
+# Smaller displacements do not count as movement.
 MOVED_M = 0.5
 CONFIDENCE_STEP = 0.2
-# Not seen for so long, an object is out of sight.
+# An object that is not seen for this long is out of sight.
 LOST_NS = 3 * SECOND
-# One that stays in sight is remembered so often.
+# Interval between new memories of an object that stays in sight.
 REFRESH_NS = 300 * SECOND
-# So long one that is gone is expected back.
+# How long a vanished object is kept in case it reappears.
 GONE_NS = 3_600 * SECOND
-# How well boxes around objects are known.
+# Tolerance of the objects' bounding boxes.
 TOUCH_M = 0.1
 
 Vector = tuple[float, float, float]
@@ -39,11 +39,11 @@ Vector = tuple[float, float, float]
 @value
 class Sighting:
     """
-    An object as the map has it now.
+    Current state of an object on the map.
 
-    :param seen_ns: when this robot saw it last, by the clock of its sensors; 0: it has no track.
-    :param size: along the axes of the map, m; 0: not known.
-    :param aliases: ids that it had before.
+    :param seen_ns: sensor time at which this robot last saw it; 0 if the robot has no track of it.
+    :param size: size along the map axes, m; 0 if unknown.
+    :param aliases: previous IDs of the object.
     """
 
     id: str
@@ -61,8 +61,8 @@ class _Known:
     """
     An object that this robot has seen.
 
-    :ivar last: as it is known now.
-    :ivar kept: as it was remembered last.
+    :ivar last: current state of the object.
+    :ivar kept: most recently stored memory.
     """
 
     seen_ns: int
@@ -72,7 +72,7 @@ class _Known:
 
 
 class Sightings:
-    """Finds what is new in the map, for one robot."""
+    """Detects changes in the object map for one robot."""
 
     def __init__(self, robot: str) -> None:
         self._seen_by = Relation('seen_by', robot)
@@ -86,12 +86,12 @@ class Sightings:
         picture: Callable[[Sighting], bytes] | None = None,
     ) -> list[Memory]:
         """
-        Return what is worth remembering.
+        Return the new memories to store.
 
         :param objects: the whole map.
-        :param clock_ns: now by the clock of the sensors, which may be that of a simulation.
-        :param now_ns: now, ns since 1970.
-        :param picture: returns a JPEG of an object that is in sight, or nothing.
+        :param clock_ns: current sensor time, which may be simulated.
+        :param now_ns: current Unix time in nanoseconds.
+        :param picture: returns a JPEG of a visible object, or empty bytes.
         """
         found = []
         for each in objects:
@@ -114,7 +114,7 @@ class Sightings:
         time_ns: int,
         picture: Callable[[Sighting], bytes] | None,
     ) -> list[Memory]:
-        """Note a new sight of an object."""
+        """Process a new sighting of an object."""
         known = self._known.get(seen.id)
         if known is not None and known.kept.gone:
             time_ns = max(time_ns, known.kept.time_ns + 1)
@@ -128,7 +128,7 @@ class Sightings:
             known.seen_ns, known.last = seen.seen_ns, memory
             if picture is None or memory.picture:
                 return []
-            # The camera may have had no picture of it at first.
+            # No camera image may have been available at first.
             memory = replace(memory, picture=picture(seen))
             if not memory.picture:
                 return []
@@ -138,10 +138,11 @@ class Sightings:
         return [memory]
 
     def _review(self, known: _Known, seen: Sighting, clock_ns: int, now_ns: int) -> list[Memory]:
-        """Note what has become of an object that was not seen again."""
+        """Process updates to an object that was not seen again."""
         last = replace(known.last, text=_text(seen), confidence=seen.confidence)
         if known.kept.gone:
-            # Others have found it. Only a newer memory undoes that it is gone.
+            # Other robots have found it. Only a newer memory overrides the one that marks it as
+            # gone.
             last = replace(last, time_ns=now_ns, place=seen.position[:2], relations=(), picture=b'')
         known.last = last
         lost = known.in_sight and abs(clock_ns - known.seen_ns) >= LOST_NS
@@ -152,7 +153,7 @@ class Sightings:
         return []
 
     def _miss(self, name: str, new_name: str, now_ns: int) -> list[Memory]:
-        """Note that the map has no object of a name."""
+        """Process an object that is no longer on the map."""
         known = self._known[name]
         if known.kept.gone:
             if now_ns - known.kept.time_ns >= GONE_NS:
@@ -180,7 +181,7 @@ def _differs(memory: Memory, kept: Memory) -> bool:
 
 
 def relations_of(thing: Sighting, objects: Sequence[Sighting]) -> list[Relation]:
-    """Return what an object is on, in and carried by, going by the boxes around all."""
+    """Return an object's `on`, `in` and `carried_by` relations, from bounding boxes."""
     found = []
     x, y, z = thing.position
     for other in objects if all(thing.size) else ():

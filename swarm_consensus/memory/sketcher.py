@@ -1,7 +1,8 @@
 """
-Makes the sketches of a robot, each from nothing but the memories that its receivers may know.
+Builds a robot's sketches, each only from memories that its receivers may access.
 
-A new memory that a sketch does not cover ends that sketch at once. New sketches come only so often.
+A sketch is withdrawn immediately when a new memory is not covered by it. New sketches are
+rate-limited.
 """
 
 from __future__ import annotations
@@ -17,22 +18,23 @@ from swarm_consensus.protocols.recall.words import LEGACY, UNICODE
 
 SECOND = 1_000_000_000
 PAUSE_NS = 10 * SECOND
-# While memories keep coming, a sketch leaves the time open; else each of them would end it.
+# While memories keep arriving, a sketch has no end time; otherwise each one would invalidate it.
 QUIET_NS = 60 * SECOND
-# Nothing can be taken out of a Bloom filter, and a new one takes all memories from the disk.
+# Minimum rebuild interval. A Bloom filter cannot delete keys, and a rebuild reads all memories from
+# disk.
 REBUILD_NS = 600 * SECOND
 
-# Robots, and the sketch that they are to have; None: none.
+# Robots and their new sketch; None withdraws it.
 SketchChange = tuple[tuple[str, ...], Sketch | None]
 
 
 @dataclass(slots=True)
 class _Audience:
     """
-    Robots that may know the same memories.
+    Robots that may access the same memories.
 
-    :ivar number: of the last memory that is in `bits`.
-    :ivar published_ns: None: they have not had a sketch yet.
+    :ivar number: number of the last memory in `bits`.
+    :ivar published_ns: time of the last published sketch; None if there was none.
     """
 
     robots: tuple[str, ...]
@@ -44,7 +46,7 @@ class _Audience:
 
 
 class Sketcher:
-    """The sketches of the memories in a store; for the thread of that."""
+    """Sketch builder for a memory store; must run in the store's thread."""
 
     def __init__(self, store: MemoryStore) -> None:
         self._store = store
@@ -53,16 +55,17 @@ class Sketcher:
         groups: dict[Sequence[str], list[str]] = {}
         for robot in store.peers:
             kinds = tuple(kind for kind, each in store.rules.items() if each.allows({robot}))
-            # What is shared from some age on may neither be in a sketch early nor be missing late.
+            # Skip robots with delayed sharing: a sketch must neither leak a memory early nor miss
+            # it later.
             if not any(store.rules[kind].shared_after_ns for kind in kinds):
                 groups.setdefault(kinds, []).append(robot)
         self._audiences = [_Audience(tuple(robots)) for robots in groups.values()]
 
     def changes(self, now_ns: int) -> list[SketchChange]:
         """
-        Return the sketches that are to be replaced; to be called after each write, and in between.
+        Return the sketches to replace; call this after each write and periodically.
 
-        :raises MemoryStoreError: the disk fails. No sketch holds then.
+        :raises MemoryStoreError: the disk failed; all sketches are then invalid.
         """
         forgotten = self._store.forgotten
         if forgotten != self._forgotten and abs(now_ns - self._rebuilt_ns) >= REBUILD_NS:
@@ -81,7 +84,7 @@ class Sketcher:
         return changes
 
     def _sketch(self, audience: _Audience, now_ns: int) -> Sketch | None:
-        """Return what some robots are to have now."""
+        """Return the current sketch for an audience."""
         keys = self._take_in(audience, now_ns)
         if audience.published_ns is None or abs(now_ns - audience.published_ns) >= PAUSE_NS:
             quiet = now_ns - audience.newest_ns >= QUIET_NS
@@ -93,7 +96,7 @@ class Sketcher:
         return sketch if all(has_key(sketch.bits, key) for key in keys) else None
 
     def _take_in(self, audience: _Audience, now_ns: int) -> set[str]:
-        """Add the memories that are new; returns their keys."""
+        """Add the new memories and return their keys."""
         keys: set[str] = set()
         words: set[str] = set()
         for memory in self._store.shared(audience.robots[0], audience.number, now_ns):
@@ -102,7 +105,8 @@ class Sketcher:
             audience.newest_ns = max(audience.newest_ns, memory.time_ns)
         audience.number = self._store.last_number
         if words:
-            # With the stems of both analyzers, a sketch stays valid when the swarm changes over.
+            # With the stems of both analyzers, a sketch stays valid when the swarm switches
+            # analyzer.
             for analyzer in (UNICODE, LEGACY):
                 keys.update(map(stem_key, stems_of([' '.join(words)], analyzer)[0]))
         add_keys(audience.bits, keys)

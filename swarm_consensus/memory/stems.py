@@ -1,4 +1,4 @@
-"""The stems of words, by the same tokenizer as the full-text index of the memories."""
+"""Word stemming with the same tokenizer as the memories' full-text index."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def stems_of(texts: Sequence[str], analyzer: Analyzer) -> list[set[str]]:
 
 
 def word_stems(text: str, analyzer: Analyzer = UNICODE) -> tuple[tuple[str, tuple[str, ...]], ...]:
-    """Return the words of a question, each with its stems: `red_boxes` has two."""
+    """Return the words of a query with their stems; `red_boxes` has two."""
     words = list(analyzer.shares(text))
     stems = _tokens(words, analyzer.tokenizer)
     return tuple(zip(words, (tuple(sorted(each)) for each in stems), strict=True))
@@ -29,7 +29,7 @@ def _tokens(texts: Sequence[str], tokenizer: str) -> list[set[str]]:
         connection.execute(f"CREATE VIRTUAL TABLE texts USING fts5 (text, tokenize='{tokenizer}')")
         connection.execute('CREATE VIRTUAL TABLE stems USING fts5vocab (texts, instance)')
         connection.executemany('INSERT INTO texts (rowid, text) VALUES (?, ?)', enumerate(texts))
-        # The stemmer may cut a character of several bytes in two.
+        # The stemmer may split a multi-byte character.
         for place, stem in connection.execute('SELECT doc, CAST(term AS BLOB) FROM stems'):
             found[place].add((stem or b'').decode(errors='replace'))
     return found

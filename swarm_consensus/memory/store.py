@@ -1,4 +1,4 @@
-"""The memories of one robot: on its disk in SQLite, and in RAM what they are found by."""
+"""A robot's memory store: SQLite on disk and a search index in RAM."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from swarm_consensus.memory.embedding import Embedder
 
 SCHEMA_VERSION = 1
-# By so much a score may be above the one that this robot finds: exports of one model differ.
+# Tolerance for a claimed score above the local one, since exports of a model differ.
 SCORE_SLACK = 0.2
-# Looking common words up anew takes nearly as long as comparing all vectors.
+# Posting cache size. Looking up common words takes nearly as long as comparing all vectors.
 POSTINGS_MAX = 256
-# Texts that go through the language model together.
+# Batch size of the language model.
 BATCH = 16
 _DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 _COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
@@ -55,14 +55,14 @@ PRAGMA user_version = {SCHEMA_VERSION};
 
 class MemoryStore:
     """
-    Memories; for one thread.
+    Persistent store of memories; for use in one thread.
 
-    :param path: of the file, which is made where it is missing.
-    :param rules: by kind.
-    :param embedder: the language model; None: memories are found by their words.
-    :param model: its name. With another one than before, all memories go through it again.
+    :param path: path of the file, which is created if it is missing.
+    :param rules: sharing and retention rules by kind.
+    :param embedder: the language model; None searches by words only.
+    :param model: name of the language model. If it changes, all memories are embedded again.
     :param peers: the other robots.
-    :ivar forgotten: how many memories were, since it was opened.
+    :ivar forgotten: number of memories deleted since the store was opened.
     :raises MemoryStoreError: the file cannot be used.
     """
 
@@ -81,7 +81,7 @@ class MemoryStore:
         self.by_words = embedder is None
         self.forgotten = 0
         self._asked: tuple[str, Array] | None = None
-        # Of the words that were asked for last: up to which memory, and the memories with it.
+        # LRU cache by word: the last memory covered, and the memories that contain the word.
         self._postings: dict[tuple[Analyzer, str], tuple[int, Array]] = {}
         self._embedder = embedder
         self._count_max = count_max
@@ -117,12 +117,12 @@ class MemoryStore:
             self._index.add([_memory(row) for row in found], vectors)
 
     def _update_terms(self) -> None:
-        """Bring `terms` up to date with the memories that release 0.2 has added or forgotten."""
+        """Update `terms` for the memories that release 0.2 has added or deleted."""
         with self._transaction():
             self._connection.execute(
                 'DELETE FROM terms WHERE rowid NOT IN (SELECT number FROM memories)'
             )
-            # Numbers only rise, so the missing memories are at the end.
+            # Numbers only increase, so the missing memories are at the end.
             last = self._connection.execute('SELECT max(rowid) FROM terms').fetchone()[0] or 0
             self._add_terms(
                 self._connection.execute(
@@ -141,7 +141,7 @@ class MemoryStore:
         return '' if found is None else str(found[0])
 
     def _complete(self) -> None:
-        """Find the vectors of memories that have none."""
+        """Compute the missing embeddings."""
         after = 0
         while self._embedder is not None:
             rows = self._connection.execute(
@@ -164,23 +164,23 @@ class MemoryStore:
 
     @property
     def last_number(self) -> int:
-        """Return the highest number of a memory; 0: there is none."""
+        """Return the highest memory number, or 0 if the store is empty."""
         return int(self._index.numbers[-1]) if len(self) else 0
 
     def close(self) -> None:
         """Close the file."""
         self._connection.close()
 
-    # -- to remember ------------------------------------------------------------------------------
+    # -- writing -----------------------------------------------------------------------------------
 
     def add(self, memories: Sequence[Memory]) -> list[int]:
         """
-        Remember something; it is on the disk then.
+        Store memories durably.
 
-        :param memories: their numbers do not count. An event that is remembered already is left
-            as it is.
-        :returns: the number of each.
-        :raises MemoryStoreError: there is no room, or the disk fails. Nothing is remembered.
+        :param memories: memories to store; their numbers are ignored, and duplicate events are
+            skipped.
+        :returns: the number of each memory.
+        :raises MemoryStoreError: the disk is full or failed; nothing is stored.
         """
         vectors = self._vectors([each.text for each in memories])
         numbers, new = [], []
@@ -201,13 +201,13 @@ class MemoryStore:
             self._embedder.embed(texts[begin : begin + BATCH])
             for begin in range(0, len(texts), BATCH)
         ]
-        # As they come back from the disk, so that a reboot changes no score.
+        # Round to the on-disk precision, so that scores do not change after a restart.
         return np.concatenate(parts).astype(np.float16)
 
     def _insert(self, memory: Memory, vector: Array | None) -> tuple[int, bool]:
         """Write a memory; returns its number, and whether it is new."""
         if memory.event:
-            # Only with the second condition does SQLite use the partial index.
+            # SQLite uses the partial index only with the second condition.
             row = self._connection.execute(
                 "SELECT number FROM memories WHERE event = ? AND event != ''", (memory.event,)
             ).fetchone()
@@ -236,7 +236,7 @@ class MemoryStore:
         return number, True
 
     def forget(self, now_ns: int) -> int:
-        """Forget what is too old, or too much; returns how many memories that were."""
+        """Delete memories beyond the age or count limit and return how many there were."""
         gone = self._index.old(self.rules, now_ns, self._count_max)
         if gone:
             with self._typed_errors(), self._transaction():
@@ -254,16 +254,16 @@ class MemoryStore:
             self.forgotten += len(gone)
         return len(gone)
 
-    # -- to recall --------------------------------------------------------------------------------
+    # -- searching ---------------------------------------------------------------------------------
 
     def search(
         self, query: Query, asker: str, now_ns: int, analyzer: Analyzer = UNICODE
     ) -> tuple[Found, ...]:
         """
-        Return what fits a question best.
+        Return the best matches for a query.
 
-        :param asker: the robot that asks; '': this one, which may know all.
-        :raises MemoryStoreError: the disk fails.
+        :param asker: the requesting robot; '' means this robot, which has full access.
+        :raises MemoryStoreError: the disk failed.
         """
         with self._typed_errors():
             words = self._with_words(query.text, analyzer)
@@ -274,7 +274,7 @@ class MemoryStore:
         return self._index.search(query, allowed, self._meaning(query.text), words)
 
     def _meaning(self, text: str) -> Array | None:
-        """Return the vector of a question, which its steps and checks need again."""
+        """Return the embedding of a query, cached for its later steps and checks."""
         if not text or self._embedder is None:
             return None
         if self._asked is None or self._asked[0] != text:
@@ -285,7 +285,7 @@ class MemoryStore:
         return self._index.may_know(robots - {''}, self.rules, now_ns)
 
     def _with_words(self, text: str, analyzer: Analyzer) -> list[tuple[Array, float, bool]]:
-        """Return the words of a text as `Index.search` takes them."""
+        """Return the words of a text in the form that `Index.search` expects."""
         required = analyzer.required(text)
         return [
             (self._with_word(word, analyzer), share, word in required)
@@ -293,10 +293,10 @@ class MemoryStore:
         ]
 
     def _with_word(self, word: str, analyzer: Analyzer) -> Array:
-        """Return the numbers of the memories that have a word."""
+        """Return the numbers of the memories that contain a word."""
         until, known = self._postings.pop((analyzer, word), (0, np.empty(0, np.int64)))
         table = _FULL_TEXT[analyzer]
-        # As one text: a common word would make tens of thousands of rows.
+        # Fetch one string, because a common word would return tens of thousands of rows.
         (new,) = self._connection.execute(
             f'SELECT group_concat(rowid) FROM {table}(?) WHERE rowid > ?',  # noqa: S608
             (f'"{word}"', until),
@@ -310,7 +310,7 @@ class MemoryStore:
     def overstated(
         self, text: str, claims: Sequence[Claim], analyzer: Analyzer = UNICODE
     ) -> tuple[str, ...]:
-        """Return the robots that claim a clearly better score for a question than a text has."""
+        """Return the robots whose claimed score clearly exceeds the score of their text."""
         texts = [each.text for each in claims]
         similar, vectors = self._meaning(text), self._vectors(texts)
         # Without a model, a similarity score cannot be verified.
@@ -327,9 +327,9 @@ class MemoryStore:
 
     def shared(self, robot: str, after: int, now_ns: int) -> Iterator[Memory]:
         """
-        Yield the memories with numbers above one that another robot may know.
+        Yield the memories with numbers above `after` that may be shared with a robot.
 
-        :raises MemoryStoreError: the disk fails.
+        :raises MemoryStoreError: the disk failed.
         """
         if after >= self.last_number:
             return
@@ -346,9 +346,9 @@ class MemoryStore:
         self, numbers: Collection[int], asker: str, now_ns: int, pictures: bool = False
     ) -> dict[int, Memory | None]:
         """
-        Return memories by their numbers; None: it is forgotten, or not for the robot that asks.
+        Return memories by number; None for those that are deleted or not shared with the caller.
 
-        :raises MemoryStoreError: the disk fails.
+        :raises MemoryStoreError: the disk failed.
         """
         found: dict[int, Memory | None] = dict.fromkeys(numbers)
         with self._typed_errors():

@@ -1,7 +1,7 @@
 """
-The memories of a robot in a thread of their own: a language model takes longer than a step may.
+Worker thread for a robot's memories, since embedding is too slow for a runtime step.
 
-What is told to be remembered is written together, so that many events cost one sync of the disk.
+Pending memories are written in one batch, so many events need only one disk sync.
 """
 
 from __future__ import annotations
@@ -27,24 +27,24 @@ if TYPE_CHECKING:
 ResultT = TypeVar('ResultT')
 
 FILE = 'memories.db'
-# What nobody waits for is written with the rest, or after so long.
+# Fire-and-forget memories are written with the next batch, or after this delay at most.
 PATIENCE_S = 1.0
-# Memories that are too old are looked for so often.
+# Interval between checks for expired memories.
 FORGET_S = 60.0
-# Sketches that were withdrawn are looked at so often.
+# Interval between checks of withdrawn sketches.
 SKETCH_S = 5.0
-# What nobody waits for is dropped from so many on.
+# Queue limit for fire-and-forget memories; further ones are dropped.
 WAITING_MAX = 10_000
 
 
 @value
 class MemorySettings:
     """
-    Settings of the memories of a robot.
+    Settings of a robot's memory store.
 
-    :param model: folder of the language model, or its name on a hub; '': there is none.
-    :param rules: by kind.
-    :param count_max: most memories; the oldest are forgotten.
+    :param model: directory or hub name of the language model; '' disables it.
+    :param rules: sharing and retention rules by kind.
+    :param count_max: maximum number of memories; the oldest are deleted first.
     :param peers: the other robots.
     """
 
@@ -56,14 +56,14 @@ class MemorySettings:
 
 class MemoryWorker:
     """
-    Writes and reads the memories of one robot; its methods are for any thread.
+    Thread-safe reader and writer for the memories of one robot.
 
-    What is `done` is told in the thread of the worker.
+    The `done` callbacks run in the worker thread.
 
-    :param folder: of the robot.
-    :param warn: told what people should know.
-    :param publish: told of each sketch that is to be replaced, before a new memory is `done`.
-    :param failed: told of an error that ends the thread.
+    :param folder: storage directory of the robot.
+    :param warn: callback for warnings.
+    :param publish: callback for each sketch change; it runs before a new memory's `done`.
+    :param failed: callback for an error that stops the thread.
     """
 
     def __init__(
@@ -86,14 +86,14 @@ class MemoryWorker:
         self._jobs: deque[Callable[[MemoryStore | None], None]] = deque()
         self._thread = started('memories', self._run, failed)
 
-    # -- for any thread ---------------------------------------------------------------------------
+    # -- thread-safe methods -----------------------------------------------------------------------
 
     def add(self, memory: Memory, done: Callable[[int | str], object] | None = None) -> None:
         """
-        Remember something.
+        Store a memory.
 
-        :param done: told its number once it is on the disk, or why it is not remembered. None:
-            nobody waits; where it fails, it is a warning.
+        :param done: receives the memory's number once it is persisted, or an error message. With
+            None, a failure only causes a warning.
         """
         if done is None and len(self._added) >= WAITING_MAX:
             self._complain('events are not remembered: there are more than the disk can take')
@@ -104,9 +104,9 @@ class MemoryWorker:
         self, look: Callable[[MemoryStore], ResultT], done: Callable[[ResultT | None], object]
     ) -> None:
         """
-        Look something up, once all that was added before is written.
+        Run a lookup after all earlier additions are written.
 
-        :param done: told what `look` returns; None: the memories cannot be read.
+        :param done: receives the result of `look`, or None if the store cannot be read.
         """
 
         def job(store: MemoryStore | None) -> None:
@@ -121,20 +121,20 @@ class MemoryWorker:
         self._turns.put(self._jobs, job)
 
     def close(self) -> None:
-        """Write what waits, and end."""
+        """Write all pending memories and stop the thread."""
         self._turns.close()
         self._thread.join()
 
     def _complain(self, reason: str) -> None:
-        """Warn of something, once until it is another thing."""
+        """Log a warning unless it repeats the last one."""
         if self._warned != reason:
             self._warned = reason
             self._warn(f'memories: {reason}')
 
-    # -- in the thread ----------------------------------------------------------------------------
+    # -- worker thread -----------------------------------------------------------------------------
 
     def _run(self) -> None:
-        # The others may still have a sketch of the last boot.
+        # Peers may still have a sketch from the previous boot.
         self._publish((self._settings.peers, None))
         self._open()
         self._forget()
@@ -143,7 +143,7 @@ class MemoryWorker:
         while not closing:
             with self._turns.next(time.monotonic() + SKETCH_S) as closing:
                 added, jobs = emptied(self._added), emptied(self._jobs)
-            # First what is new: whoever remembers something and then asks finds it.
+            # Write before reading, so that a caller sees its own writes.
             if added:
                 self._write(added)
             for job in jobs:
@@ -179,7 +179,7 @@ class MemoryWorker:
     def _load_model(self) -> Embedder | None:
         if not self._settings.model:
             return None
-        # Only here: a robot without a language model has no need of what it imports.
+        # Imported late, so that a robot without a language model does not need its dependencies.
         from swarm_consensus.memory.embedding import Embedder, model_folder
 
         try:
@@ -225,7 +225,7 @@ class MemoryWorker:
 
 
 def _set_aside(path: Path) -> Path:
-    """Give a damaged file another name, with what belongs to it; returns that name."""
+    """Rename a damaged database and its companion files, and return the new path."""
     aside = unused(path, '.damaged-')
     for ending in ('', '-wal', '-shm'):
         part = path.with_name(path.name + ending)

@@ -1,10 +1,9 @@
 """
 Durable workflows of a swarm, written as ordinary `async def` functions.
 
-A mission's history lives in the committed log. The robot that runs its code is only its current
-worker: when it dies, another one replays the history and goes on. This room holds what runs the
-code; it has no clock, no threads and no I/O of its own. Histories, and what may happen to them,
-are in protocols/missions.
+A mission's history is stored in the committed log. The robot that runs its code is only its current
+worker; if it fails, another robot replays the history and continues. This package runs the code and
+has no clock, threads or I/O. Histories and their operations are in protocols/missions.
 """
 
 from swarm_consensus.missions.context import Mission

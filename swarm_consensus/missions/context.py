@@ -1,11 +1,10 @@
 """
-What the author of a mission works with.
+The API for mission authors.
 
-A mission is an ordinary `async def` function of `(mission, input)`. It may be run again from its
-history at any time, on another robot: all that it does to the world it does in activities, all
-that it learns of the world it learns from `mission`, and it always does the same with the same.
-So: no clock but `mission.now()`, no dice but `mission.random`, no files, sensors or threads, and no
-order that comes from a `set`.
+A mission is an ordinary `async def` function of `(mission, input)`. It may be replayed from its
+history at any time, on another robot, so it must be deterministic: it acts only through activities
+and gets information only from `mission`. Use `mission.now()` for time and `mission.random` for
+randomness. Do not use files, sensors or threads, or depend on the order of a `set`.
 """
 
 from __future__ import annotations
@@ -45,17 +44,17 @@ from swarm_consensus.protocols.missions.events import (
 )
 
 _RETRY = Retry()
-# A robot is begun again as often as it is restarted.
+# The activity that holds a robot is retried every time the robot restarts.
 _ROBOT_RETRY = Retry(ATTEMPTS_MAX, 0, FACTOR_PERCENT_MIN, 0, (OFF_DUTY,))
 
 
 class Mission:
-    """The mission as its own code sees it."""
+    """The interface through which mission code accesses its mission."""
 
     def __init__(self, engine: Run) -> None:
         self._engine = engine
 
-    # -- what it knows ----------------------------------------------------------------------------
+    # -- mission state -----------------------------------------------------------------------------
 
     @property
     def id(self) -> str:
@@ -64,12 +63,12 @@ class Mission:
 
     @property
     def run(self) -> int:
-        """Return which run this is, from 1; each `continue_as_new` begins another one."""
+        """Return the run number, starting at 1; each `continue_as_new` increments it."""
         return self._engine.run_number
 
     @property
     def random(self) -> Random:
-        """Return random numbers that come again when the code is run again."""
+        """Return a random generator that gives the same numbers on replay."""
         self._engine.may_ask()
         return self._engine.random
 
@@ -80,16 +79,16 @@ class Mission:
 
     @property
     def continue_advised(self) -> bool:
-        """Whether the history has become long enough to `continue_as_new` where that fits."""
+        """Return whether the history is long enough to call `continue_as_new` soon."""
         return self._engine.position >= HISTORY_EVENTS_ADVISED
 
     @property
     def cancel_requested(self) -> bool:
-        """Whether the mission has been asked to end."""
+        """Return whether cancellation of the mission was requested."""
         return self._engine.cancel_requested
 
     def now(self) -> float:
-        """Return committed time in seconds; it is the swarm's, and no time of day."""
+        """Return the swarm's committed time in seconds; it is not wall-clock time."""
         return self._engine.now_ms / 1000
 
     # -- steps ------------------------------------------------------------------------------------
@@ -109,23 +108,24 @@ class Mission:
         wait_cancelled: bool = True,
     ) -> ActivityHandle:
         """
-        Have something done in the world; await what comes back for its result.
+        Schedule an activity; await the returned handle for its result.
 
-        It begins at once, whether awaited or not; what is under way when the mission ends is asked
-        to end first.
+        It starts immediately, even if it is not awaited. Activities still running when the mission
+        ends are cancelled first.
 
-        :param name: as it is registered on the robots.
-        :param input: what JSON can hold; the result likewise.
-        :param robot: who does it; '': the mission's worker, ANY_ROBOT: whoever can.
-        :param delivery: whether it may be done again where nobody knows whether it was done.
-        :param schedule_to_start: s; longest time before it is begun; 0: as long as it takes.
-        :param schedule_to_close: s; longest time for all attempts together, also where its robot is
-            gone; 0: as long as it takes.
-        :param start_to_close: s; longest time of one attempt; 0: as long as it takes.
-        :param heartbeat: s; longest time without a sign of life from it; 0: it gives none.
-        :param retry: when it is done again after an error.
-        :param wait_cancelled: a cancellation waits until it has ended.
-        :raises ActivityError: when awaited: it failed for good.
+        :param name: name under which the activity is registered on the robots.
+        :param input: a JSON-serializable value, like the result.
+        :param robot: robot that runs it; '' for the mission's worker, ANY_ROBOT for any capable
+            robot.
+        :param delivery: whether it may be repeated if its outcome is unknown.
+        :param schedule_to_start: maximum seconds until it starts; 0 means no limit.
+        :param schedule_to_close: maximum seconds for all attempts, even if its robot is lost; 0
+            means no limit.
+        :param start_to_close: maximum seconds for one attempt; 0 means no limit.
+        :param heartbeat: maximum seconds between heartbeats; 0 disables the check.
+        :param retry: retry policy for errors.
+        :param wait_cancelled: whether a cancellation waits until the activity has ended.
+        :raises ActivityError: when awaited, if the activity failed permanently.
         """
         engine = self._engine
         self._may_step()
@@ -161,22 +161,22 @@ class Mission:
         patience: float = 30.0,
     ) -> RobotBlock:
         """
-        Have a robot for a block: `async with mission.robot(at=(x, y)) as robot:`.
+        Reserve a robot for a block: `async with mission.robot(at=(x, y)) as robot:`.
 
-        The robots that take tasks find out which of them comes. It does nothing else until the
-        block ends, and is kept through restarts of any robot.
+        Task allocation selects the robot. It does nothing else until the block ends, and the
+        reservation survives restarts of any robot.
 
-        :param at: where it is wanted, in m.
-        :param capabilities: what it must be able to do; all of them.
-        :param payload: kg that it must be able to carry.
-        :param work: amount of work that waits for it; `worth` as of a task.
-        :param schedule_to_start: s; longest time until one is found; 0: as long as it takes.
-        :param patience: s; for so long the robot may be away before it is given up.
-        :raises TimedOutError: at the begin of the block: no robot was found in time.
-        :raises RobotLostError: where a step of the robot is awaited: it is gone, or off duty.
+        :param at: position where the robot is needed, in m.
+        :param capabilities: capabilities that the robot must all have.
+        :param payload: mass that it must be able to carry, in kg.
+        :param work: amount of work; this and `worth` mean the same as for a task.
+        :param schedule_to_start: maximum seconds to find a robot; 0 means no limit.
+        :param patience: seconds that the robot may be unreachable before it counts as lost.
+        :raises TimedOutError: on entering the block, if no robot was found in time.
+        :raises RobotLostError: when awaiting one of its steps, if the robot is lost or off duty.
         """
         x, y, z = place(at)
-        # Refused here, where the author sees it.
+        # Validate here, so that the mission's author sees the error.
         Search('robot', x, y, z, work, worth, payload, tuple(capabilities))
         wanted = {
             'at': [x, y, z],
@@ -211,7 +211,7 @@ class Mission:
         return RobotBlock(self, begin, patience)
 
     def sleep(self, seconds: float) -> TimerHandle:
-        """Wait for a time, which may pass while no robot runs the mission."""
+        """Start a durable timer, which keeps running even while the mission has no worker."""
         engine = self._engine
         self._may_step()
         number = engine.number()
@@ -220,9 +220,9 @@ class Mission:
 
     def child(self, name: str, input: object = None) -> ChildHandle:
         """
-        Have another mission run as a child of this one; await it for its result.
+        Start a child mission; await the returned handle for its result.
 
-        :raises ChildError: when awaited: it failed, or somebody else cancelled it.
+        :raises ChildError: when awaited, if the child failed or was cancelled externally.
         """
         engine = self._engine
         self._may_step()
@@ -233,13 +233,12 @@ class Mission:
 
     def side_effect(self, function: Callable[[], object]) -> Future[object]:
         """
-        Call a function now, and its value back whenever the code is run again.
+        Call a function now and record its value, which is reused on replay.
 
-        For what is quick and reads something that differs from robot to robot, such as a file name;
-        all else is an activity. It is called again where its robot dies before the value is
-        committed.
+        Use it for quick reads that differ between robots, such as a file name; use activities for
+        everything else. It is called again if the robot fails before the value is committed.
 
-        :raises MissionError: when awaited: the function raised; `kind` says what.
+        :raises MissionError: when awaited, if the function raised; `kind` is the exception type.
         """
         engine = self._engine
         self._may_step()
@@ -249,31 +248,31 @@ class Mission:
         engine.wait_for(number, future)
         return future
 
-    # -- what others say --------------------------------------------------------------------------
+    # -- signals and queries -----------------------------------------------------------------------
 
     def wait_signal(self, name: str) -> Future[object]:
-        """Wait for the next signal of a name; those that came before it was asked for count."""
+        """Wait for the next signal with this name, including any that arrived earlier."""
         self._engine.may_ask()
         return self._engine.signals.receive(name)
 
     def on_signal(self, name: str, handler: Callable[[Any], object]) -> None:
-        """Have a function, or coroutine function, called with each signal of a name."""
+        """Register a function or coroutine function as the handler of a signal."""
         self._engine.may_ask()
         self._engine.signals.handle(name, handler)
 
     def on_query(self, name: str, answer: Callable[[Any], object]) -> None:
-        """Answer questions from outside by a function, which must not change anything."""
+        """Register a query handler, which must not modify any state."""
         self._engine.handle_query(name, answer)
 
     def wait_until(self, condition: Callable[[], object]) -> Future[None]:
-        """Wait until a function of the mission's own variables gives something true."""
+        """Wait until a condition on the mission's own variables is true."""
         self._engine.may_ask()
         return self._engine.condition(condition)
 
-    # -- several things at once -------------------------------------------------------------------
+    # -- concurrency -------------------------------------------------------------------------------
 
     def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> Task[Any]:
-        """Run a coroutine beside this one; await what comes back for its result."""
+        """Run a coroutine concurrently; await the returned task for its result."""
         try:
             self._engine.may_ask()
         except BaseException:
@@ -283,10 +282,10 @@ class Mission:
 
     async def gather(self, *parts: Awaitable[Any], return_errors: bool = False) -> list[Any]:
         """
-        Wait for all of them; returns their results in order.
+        Wait for all awaitables and return their results in order.
 
-        :param return_errors: errors stand among the results. Else the first one ends it: the
-            others are asked to end, and it is raised once all have.
+        :param return_errors: return errors as results. Otherwise the first error cancels the others
+            and is raised once they have all ended.
         """
         futures = [self._future(part) for part in parts]
         done: Future[None] = _Parts(futures)
@@ -315,9 +314,9 @@ class Mission:
 
     async def select(self, *parts: Awaitable[Any]) -> tuple[int, Future[Any]]:
         """
-        Wait for the first of them; the others go on.
+        Wait for the first awaitable to finish; the others keep running.
 
-        :returns: its place among them, and itself, whose `result()` may raise.
+        :returns: its index and its future, whose `result()` may raise.
         """
         futures = [self._future(part) for part in parts]
         if not futures:
@@ -330,9 +329,9 @@ class Mission:
 
     async def within(self, seconds: float, part: Awaitable[Any]) -> Any:
         """
-        Wait for something, for a time at most.
+        Wait for an awaitable with a timeout.
 
-        :raises TimedOutError: the time is over; it has been asked to end, and has.
+        :raises TimedOutError: the timeout expired; the awaitable was cancelled and has ended.
         """
         future = self._future(part)
         if future.done:
@@ -352,11 +351,11 @@ class Mission:
             raise TimedOutError(f'not done within {seconds:g} s')
         return future.result()
 
-    # -- how it ends ------------------------------------------------------------------------------
+    # -- cancellation and completion ---------------------------------------------------------------
 
     @contextmanager
     def shield(self) -> Iterator[None]:
-        """Let what is inside be finished though the mission is asked to end meanwhile."""
+        """Protect a block from cancellation, so that it runs to completion."""
         task = self._engine.loop.current
         if task is None:
             raise RuntimeError('a shield is for the code of a mission')
@@ -370,11 +369,11 @@ class Mission:
         self, what: str | Callable[[], object], input: object = None, **options: Any
     ) -> None:
         """
-        Have something undone should the mission fail or be cancelled; the last is undone first.
+        Register an undo action for failure or cancellation; they run in reverse order.
 
-        It is not interrupted, and what goes wrong with it does not keep the others from being done.
+        A compensation is not interrupted, and its failure does not prevent the others.
 
-        :param what: an activity, with `input` and options as for `activity`; or a coroutine
+        :param what: an activity name, with `input` and options as for `activity`, or a coroutine
             function.
         """
         self._engine.may_ask()
@@ -389,29 +388,29 @@ class Mission:
 
     def continue_as_new(self, input: object = None) -> NoReturn:
         """
-        Begin anew with another input and an empty history; signals not read yet go along.
+        Restart with a new input and an empty history; unread signals carry over.
 
-        What is to be compensated is forgotten: pass it on in the input.
+        Registered compensations are discarded, so pass them on in the input.
         """
         self._engine.may_ask()
         raise Continued(pack(input, 'the input of the new run'))
 
-    # -- code that changes ------------------------------------------------------------------------
+    # -- versioning --------------------------------------------------------------------------------
 
     def version(self, change: str, minimum: int, maximum: int) -> int:
         """
-        Return which code to run in this run, where the code has been changed.
+        Return which version of a changed code path this run must use.
 
         :param change: name of the change.
-        :param minimum: lowest version that the code still knows; 0: that before the change.
-        :param maximum: the version that it has now; runs that come here anew get it.
+        :param minimum: lowest version that the code supports; 0 is the code before the change.
+        :param maximum: current version; runs that reach this point for the first time get it.
         """
         self._engine.may_ask()
         if not 0 <= minimum <= maximum:
             raise ValueError(f'versions {minimum} to {maximum}; they are numbers from 0')
         return self._engine.version(checked_name(change, 'a change'), minimum, maximum)
 
-    # -- inside -----------------------------------------------------------------------------------
+    # -- internals ---------------------------------------------------------------------------------
 
     def _may_step(self) -> None:
         engine = self._engine
@@ -431,16 +430,16 @@ class Mission:
 
 
 class _Recorded(Future[object]):
-    """A side effect: it has happened, so it cannot be asked to end."""
+    """Future of a side effect, which has already happened and cannot be cancelled."""
 
     __slots__ = ()
 
     def cancel(self) -> None:
-        """Do nothing: the value comes with the next commit."""
+        """Do nothing; the value arrives with the next commit."""
 
 
 class _Parts(Future[None]):
-    """All of several futures; asked to end, it asks them, and ends when they have."""
+    """A group of futures; cancelling it cancels them all and waits until they end."""
 
     __slots__ = ('_asked', '_futures')
 
@@ -450,7 +449,7 @@ class _Parts(Future[None]):
         self._asked = False
 
     def cancel(self) -> None:
-        """Ask every part to end."""
+        """Cancel every part."""
         if not self._asked:
             self._asked = True
             for future in self._futures:
@@ -459,7 +458,7 @@ class _Parts(Future[None]):
 
 
 def _ended(future: Future[Any]) -> Future[None]:
-    """Return what is done when a future has ended, however that was."""
+    """Return a future that resolves when another one ends, with or without an error."""
     ended: Future[None] = Future()
     future.when_done(lambda: ended.resolve(None))
     return ended

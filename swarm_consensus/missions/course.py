@@ -1,8 +1,8 @@
 """
-The course of a mission from its beginning to its end.
+Lifecycle of a mission from start to finish.
 
-However the code ends, what it has begun is asked to end and waited for; then, unless it completed,
-what it has done is undone, the last first; and only then the end is put into the history.
+However the code ends, its outstanding work is cancelled and awaited. Unless it completed, the
+compensations then run in reverse order. Only then is the end recorded in the history.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from swarm_consensus.protocols.missions.events import (
 
 class Course:
     """
-    The course of one run.
+    Lifecycle of one run.
 
-    :ivar ending: the code has returned or raised; only what has to be undone is still done.
-    :ivar continued: it goes on as a new run; what comes from here on is for that one.
-    :ivar closed: the end has been asked for.
+    :ivar ending: whether the code has returned or raised, so that only clean-up remains.
+    :ivar continued: set if the mission continues as a new run, which receives all later signals.
+    :ivar closed: whether the closing command has been emitted.
     """
 
     def __init__(self, engine: Engine) -> None:
@@ -51,11 +51,11 @@ class Course:
         self._failure: BaseException | None = None
 
     def begin(self, mission: object, data: bytes) -> None:
-        """Begin; the code is given `mission` to work with, and the input."""
+        """Start the mission's code with `mission` and the input."""
         self.root = self._engine.loop.spawn(self._main(mission, data))
 
     def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> Task[Any]:
-        """Begin a task; where nobody sees that it failed, the mission ends with its error."""
+        """Start a task; if its error is never retrieved, the mission fails with it."""
         task = self._engine.loop.spawn(coroutine)
 
         def done() -> None:
@@ -66,11 +66,11 @@ class Course:
         return task
 
     def compensate(self, action: Callable[[], object], place: Place) -> None:
-        """Have something done should the mission not complete."""
+        """Register an action to run if the mission does not complete."""
         self._compensations.append((action, place))
 
     def fail(self, error: BaseException) -> None:
-        """End the mission with an error that nobody waits for."""
+        """Fail the mission with an error that no code awaits."""
         if self._failure is None and self.root is not None and not self.root.done:
             self._failure = error
             self.root.cancel()
@@ -82,7 +82,7 @@ class Course:
         try:
             argument = unpack(data, 'the input')
             result = pack(await engine.function(mission, argument), 'the result')
-        # What the code raises is how the mission ends; it is in its history.
+        # An exception from the code becomes the mission's recorded outcome.
         except BaseException as raised:  # noqa: BLE001
             if isinstance(raised, Halted | GeneratorExit):
                 raise
@@ -110,15 +110,15 @@ class Course:
             self._close(self._end_of(error, place, failed), place)
 
     def signalled(self) -> None:
-        """Note that a signal is for the new run; the end may be on its way into the history."""
+        """Carry a signal over to the new run; the closing command may already be pending."""
         pending = self._engine.pending
         end = pending[-1] if pending else None
-        # It may be too many of them by now, and fail for that.
+        # There may now be too many signals, which makes the mission fail.
         if self.continued is not None and isinstance(end, MissionContinued | MissionFailed):
             self._engine.replace_last(self._new_run(end.number, self.continued))
 
     def _new_run(self, number: int, error: Continued) -> MissionContinued | MissionFailed:
-        """Return the end of a run that goes on as a new one, with what nobody has read."""
+        """Return the closing command that continues as a new run with the unread signals."""
         kept = tuple(self._engine.unread)
         if len(kept) > SIGNALS_KEPT_MAX:
             message = f'{len(kept)} signals are unread, {SIGNALS_KEPT_MAX} can be handed on'
@@ -126,7 +126,7 @@ class Course:
         return MissionContinued(number, error.input, kept)
 
     async def _end_the_rest(self, root: Task[None]) -> None:
-        """Ask everything that is under way to end, and wait until it has."""
+        """Cancel all running tasks and steps, and wait until they have ended."""
         engine = self._engine
         while True:
             tasks = [task for task in engine.loop.tasks.values() if task is not root]
@@ -147,7 +147,7 @@ class Course:
                 await ended
 
     async def _undo(self) -> list[str]:
-        """Compensate, the last first; returns what went wrong with it."""
+        """Run the compensations in reverse order and return their errors."""
         failed = []
         while self._compensations:
             action, self._engine.place = self._compensations.pop()
@@ -159,7 +159,7 @@ class Course:
                     await given
             except (Halted, GeneratorExit):
                 raise
-            # The others still have to be done; the end of the mission tells of this one.
+            # Continue with the other compensations; the closing event reports this error.
             except BaseException as error:  # noqa: BLE001
                 failed.append(f'{place}: {type(error).__name__}: {error}')
             finally:

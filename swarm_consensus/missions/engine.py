@@ -1,8 +1,7 @@
 """
-What the code of a mission asks for while it runs: numbered commands, conditions and answers.
+Requests of running mission code: numbered commands, conditions and query handlers.
 
-The parts that the code works with (`Mission`, its handles, its signals) ask it; `Interpreter` adds
-the history to it.
+`Mission`, its handles and its signals call the engine; `Interpreter` adds the history.
 """
 
 from __future__ import annotations
@@ -24,23 +23,23 @@ from swarm_consensus.protocols.missions.events import (
     VersionMarked,
 )
 
-# Code that catches Cancelled and goes on asking would do so for ever.
+# Limit for code that catches Cancelled and keeps requesting steps, which would loop forever.
 REFUSED_MAX = 1_000
 
 
 class Engine:
     """
-    One run of one mission, as its own code moves it.
+    State of one mission run, as driven by its code.
 
-    :param function: the code.
-    :param mission_id: of the mission.
-    :ivar now_ms: committed time of the last fact that the code was told.
-    :ivar problem: why it has stopped; None: it has not.
-    :ivar position: how many events it has taken in.
-    :ivar loop: where the code runs.
-    :ivar waiting: futures that a fact will end, by the numbers of their commands.
-    :ivar unread: signals that nobody has read, in order.
-    :ivar place: of what is asked for on behalf of the user's code; None: it asks itself.
+    :param function: the mission function.
+    :param mission_id: ID of the mission.
+    :ivar now_ms: committed time of the last fact delivered to the code.
+    :ivar problem: why the run was halted; None if it was not.
+    :ivar position: number of events processed.
+    :ivar loop: event loop that runs the code.
+    :ivar waiting: futures that wait for a fact, by command number.
+    :ivar unread: unread signals, in order.
+    :ivar place: source location for commands issued on behalf of user code; None uses the caller's.
     """
 
     def __init__(
@@ -67,24 +66,24 @@ class Engine:
         self._queries: dict[str, Callable[[Any], object]] = {}
         self._conditions: list[tuple[Callable[[], object], Future[None]]] = []
         self._querying = False
-        # Steps that were refused since the last fact.
+        # Number of steps refused since the last fact.
         self._refused = 0
         self._halted = False
 
     @property
     def pending(self) -> tuple[MissionCommandEvent, ...]:
-        """Return what the code asks for and the history does not hold yet; () once it stopped."""
+        """Return the commands that are not in the history yet, or () once halted."""
         if self.problem is not None:
             return ()
         return tuple([command for command, _ in self._pending])
 
     def may_ask(self) -> None:
         """
-        Check that the code may ask for something now.
+        Check that the code may make a request now.
 
-        :raises Halted: it has been stopped.
-        :raises Cancelled: it has been asked to end, and is in no shield.
-        :raises RuntimeError: it is answering a query.
+        :raises Halted: the run has been halted.
+        :raises Cancelled: the task was cancelled and is not shielded.
+        :raises RuntimeError: the code is answering a query.
         """
         if self._halted:
             raise Halted
@@ -101,46 +100,46 @@ class Engine:
             raise Cancelled(self.cancel_reason or 'cancelled')
 
     def number(self) -> int:
-        """Return the number of the command that comes next."""
+        """Return the number of the next command."""
         return self._emitted + 1
 
     def emit(self, command: MissionCommandEvent) -> None:
-        """Put a command into the queue; if numbered, it has the number that `number` gave."""
+        """Queue a command; a numbered one must use the value from `number`."""
         if type(command) is not VersionMarked:
             self._emitted += 1
         self._pending.append((command, self.place or caller()))
 
     def replace_last(self, command: MissionCommandEvent) -> None:
-        """Ask for another command in place of the last one, which is not in the history yet."""
+        """Replace the last command, which is not in the history yet."""
         self._pending[-1] = (command, self._pending[-1][1])
 
     def wait_for(self, number: int, future: Future[Any]) -> None:
-        """Have the fact that ends a command end a future."""
+        """Register a future to complete when a command finishes."""
         self.waiting[number] = future
 
     def forget(self, number: int) -> None:
-        """Let the fact that ends a command end nothing."""
+        """Stop waiting for a command to finish."""
         self.waiting.pop(number, None)
 
     def side_effect(self, function: Callable[[], object]) -> bytes:
-        """Return what a side effect is recorded as; where the history has it, nothing happens."""
+        """Run a side effect and return its encoded result, unless the history already has it."""
         if self.number() <= self._commands_known:
             return b''
         try:
             return pack({'value': function()}, 'the side effect')
-        # What the function raises is recorded as well: it comes again when the code is run again.
+        # Exceptions are recorded too, so that they are raised again on replay.
         except Exception as error:  # noqa: BLE001
             message = short(str(error), MESSAGE_CHARACTERS_MAX)
             return pack({'error': [type(error).__name__, message]}, 'the error of a side effect')
 
     def version(self, change: str, minimum: int, maximum: int) -> int:
-        """Return the version of a change in this run; Mission.version describes it."""
+        """Return the version of a change in this run; see Mission.version."""
         version = self._versions.get(change)
         if version is None:
             version = self._markers.get(change)
             if version is None:
                 if self._emitted < self._commands_known:
-                    # Code that knew nothing of this change has been here.
+                    # Code from before this change already passed this point.
                     version = 0
                 else:
                     version = maximum
@@ -155,7 +154,7 @@ class Engine:
 
     def fatal(self, message: str) -> None:
         """
-        Stop, from within the code.
+        Halt the run from within the mission code.
 
         :raises Halted: always.
         """
@@ -164,11 +163,11 @@ class Engine:
         raise Halted
 
     def handle_query(self, name: str, asked: Callable[[Any], object]) -> None:
-        """Answer queries of a name by a function."""
+        """Register the handler of a query."""
         self._queries[name] = asked
 
     def condition(self, condition: Callable[[], object]) -> Future[None]:
-        """Return a future that ends once a condition is met."""
+        """Return a future that resolves once a condition is met."""
         future: Future[None] = Future()
         self._conditions.append((condition, future))
         return future

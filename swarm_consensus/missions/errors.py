@@ -1,8 +1,8 @@
 """
-What a mission can raise, and what is raised into it.
+Exceptions raised by and into missions.
 
-`Cancelled` and `Continued` are no `Exception`: an `except Exception` around a step does not stop
-them on their way out.
+`Cancelled` and `Continued` do not derive from `Exception`, so an `except Exception` around a step
+does not catch them.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ from __future__ import annotations
 
 class MissionError(Exception):
     """
-    Something went wrong with a mission's step, or the mission says that it itself has failed.
+    A step of a mission failed, or the mission reports its own failure.
 
-    :ivar kind: by which retries and those who wait for the mission know the error.
+    :ivar kind: error type, used by retry policies and by callers that wait for the mission.
     """
 
     def __init__(self, message: str, kind: str = '') -> None:
@@ -21,14 +21,14 @@ class MissionError(Exception):
 
 
 class ActivityError(MissionError):
-    """An activity failed, and does not run again; `kind` is that of its last error."""
+    """An activity failed and is not retried; `kind` is that of its last error."""
 
 
 class ActivityTimedOutError(ActivityError):
     """
-    An activity was not begun or not ended in time, and does not run again.
+    An activity did not start or finish in time and is not retried.
 
-    :ivar started: whether it had begun: then nobody knows whether it has had its effect.
+    :ivar started: whether it had started, in which case its effect is unknown.
     """
 
     def __init__(self, message: str, started: bool) -> None:
@@ -38,20 +38,21 @@ class ActivityTimedOutError(ActivityError):
 
 class ActivityUnknownError(ActivityError):
     """
-    An activity was begun, nobody knows how far it came, and it does not run again.
+    An activity was started, its outcome is unknown, and it is not retried.
 
-    It is AT_MOST_ONCE, or has no attempts left; its robot is gone, or has lost what did the work.
+    It is AT_MOST_ONCE or has no attempts left, and its robot is gone or has lost the running
+    attempt.
     """
 
 
 class RobotLostError(MissionError):
     """
-    A mission has lost the robot that it had for a block.
+    A mission has lost the robot that it reserved for a block.
 
-    How far the robot has come with its last step is not known, where it did not end before.
+    If the robot's last step had not finished, its progress is unknown.
 
-    :ivar robot: its name.
-    :ivar reason: it was taken off duty, or is gone.
+    :ivar robot: name of the robot.
+    :ivar reason: whether the robot went off duty or is gone.
     """
 
     def __init__(self, robot: str, reason: str) -> None:
@@ -65,22 +66,22 @@ class ChildError(MissionError):
 
 
 class TimedOutError(MissionError):
-    """What was waited for did not come in time."""
+    """A wait timed out."""
 
 
 class HistoryFullError(MissionError):
-    """The history of this run is full: it has to `continue_as_new` before it is."""
+    """The run's history is full; call `continue_as_new` before that happens."""
 
 
 class Cancelled(BaseException):  # noqa: N818
-    """The mission, or this part of it, has been asked to end."""
+    """The mission, or this part of it, was cancelled."""
 
 
 class Continued(BaseException):  # noqa: N818
     """
-    The mission goes on as a new run.
+    The mission continues as a new run.
 
-    :ivar input: of the new run, encoded.
+    :ivar input: encoded input of the new run.
     """
 
     def __init__(self, input: bytes) -> None:
@@ -89,15 +90,15 @@ class Continued(BaseException):  # noqa: N818
 
 
 class Halted(BaseException):  # noqa: N818
-    """The interpreter has stopped; the code is being taken down and can ask for nothing more."""
+    """The interpreter has stopped; the code is being torn down and can make no requests."""
 
 
 class NonDeterminismError(Exception):
     """
-    The code of a mission does something else than its history says it did.
+    The code of a mission diverges from its history.
 
     :ivar place: `file:line` of the command, or of where the code waits.
-    :ivar event: number of the event that it does not fit, from 1; 0: none.
+    :ivar event: number of the mismatching event, starting at 1; 0 if there is none.
     """
 
     def __init__(self, place: str, event: int, message: str) -> None:

@@ -1,4 +1,4 @@
-"""What a mission holds in its hand of a step that is under way: await it, or ask it to end."""
+"""Handles for awaiting or cancelling a mission's running steps."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ ANY_STEP = 0
 
 class _Handle(Future[object]):
     """
-    A step under way.
+    Handle of a running step.
 
-    :ivar number: of its command.
+    :ivar number: number of the step's command.
     """
 
     __slots__ = ('_asked', '_engine', '_name', '_wait', 'number')
@@ -52,9 +52,9 @@ class _Handle(Future[object]):
 
 class ActivityHandle(_Handle):
     """
-    An activity under way.
+    Handle of a running activity.
 
-    :param wait: a cancellation waits until the activity has ended.
+    :param wait: whether a cancellation waits until the activity has ended.
     """
 
     __slots__ = ('_lost',)
@@ -64,13 +64,13 @@ class ActivityHandle(_Handle):
         self._lost: MissionError | None = None
 
     def lose(self, error: MissionError) -> None:
-        """Ask it to end, as it is given up; whoever awaits it is told that error."""
+        """Abandon the activity: cancel it and raise the given error in its awaiter."""
         if not self._done:
             self._lost = error
             self.cancel()
 
     def cancel(self) -> None:
-        """Ask it to end; await it to know that it has."""
+        """Request cancellation; await the handle to know when the activity has ended."""
         if self._done or self._asked:
             return
         self._asked = True
@@ -81,7 +81,7 @@ class ActivityHandle(_Handle):
             self.fail(self._lost or Cancelled(f"activity '{self._name}' was asked to end"))
 
     def close_by(self, timer: TimerHandle, seconds: float) -> None:
-        """Give it up when a timer has run out before it has ended, with all of its attempts."""
+        """Abandon the activity and its retries if a timer expires before it ends."""
 
         def rang() -> None:
             if timer.error is None:
@@ -93,13 +93,13 @@ class ActivityHandle(_Handle):
         self.when_done(timer.cancel)
 
     def completed(self, event: ActivityCompleted) -> None:
-        """Note that it ended well."""
+        """Resolve the handle with the activity's result."""
         self.resolve(unpack(event.result, f"the result of '{self._name}'"))
 
     def ended(
         self, event: ActivityFailed | ActivityTimedOut | ActivityLost | ActivityCancelled
     ) -> None:
-        """Note that it ended otherwise, for good."""
+        """Fail the handle after a final failure, timeout, loss or cancellation."""
         what = f"activity '{self._name}'"
         if self._lost is not None and isinstance(event, ActivityCancelled | ActivityLost):
             self.fail(self._lost)
@@ -118,10 +118,10 @@ class ActivityHandle(_Handle):
 
 class TimerHandle(_Handle):
     """
-    A timer under way.
+    Handle of a running timer.
 
-    :ivar limits: number of the activity whose timeout it is, or ANY_STEP; None for a plain sleep.
-        A timeout pauses while a stop holds up its step.
+    :ivar limits: number of the activity that this timer limits, or ANY_STEP; None for a plain
+        sleep. A timeout pauses while a stop blocks its step.
     """
 
     __slots__ = ('limits',)
@@ -131,7 +131,7 @@ class TimerHandle(_Handle):
         self.limits: int | None = None
 
     def cancel(self) -> None:
-        """Stop it."""
+        """Cancel the timer."""
         if self._done:
             return
         engine = self._engine
@@ -141,12 +141,12 @@ class TimerHandle(_Handle):
 
 
 class ChildHandle(_Handle):
-    """A child mission under way."""
+    """Handle of a running child mission."""
 
     __slots__ = ()
 
     def cancel(self) -> None:
-        """Ask it to end; await it to know that it has."""
+        """Request cancellation; await the handle to know when the activity has ended."""
         if self._done or self._asked:
             return
         self._asked = True
@@ -154,7 +154,7 @@ class ChildHandle(_Handle):
         engine.emit(ChildCancelRequested(engine.number(), self.number))
 
     def ended(self, event: ChildEnded) -> None:
-        """Note how it ended."""
+        """Complete the handle with the child's outcome."""
         what = f"child '{self._name}'"
         if event.status is MissionStatus.COMPLETED:
             self.resolve(unpack(event.result, f'the result of {what}'))

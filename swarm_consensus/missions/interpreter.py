@@ -1,13 +1,13 @@
 """
-Runs a mission's code from its history, and tells what the code asks for next.
+Replays a mission's code from its history and reports the next commands.
 
-The history is taken in one event after the other. A fact is told to the code, which then runs to
-where it waits; what it asks for on the way stands in a queue. A command in the history must be the
-one at the head of that queue, or the code is not the one that made the history: then everything
-stops, and nothing that the code asked for may be carried out any more.
+Events are processed one at a time. A fact is delivered to the code, which runs until it waits
+again; the commands that it issues are queued. A command in the history must match the head of that
+queue. Otherwise the code has diverged from the history, so the run halts and none of its pending
+commands may be executed.
 
-Nothing here reads a clock or draws a random number, so that any robot that takes in the same
-history has the same queue.
+The interpreter uses no clock or randomness, so every robot gets the same queue from the same
+history.
 """
 
 from __future__ import annotations
@@ -49,45 +49,45 @@ from swarm_consensus.protocols.missions.events import (
 
 MissionFunction = Callable[[Mission, Any], Coroutine[Any, Any, object]]
 
-# Facts that the code does not hear of, but by the robot that it has.
+# Facts that are not delivered to the code, except for those about a reserved robot.
 _UNHEARD = frozenset({WorkerChanged, ActivityStarted})
 
 
 class Interpreter(Run):
     """
-    One run of one mission, taken from its history.
+    One run of a mission, replayed from its history.
 
-    :param function: the code.
-    :param mission_id: of the mission.
+    :param function: the mission function.
+    :param mission_id: ID of the mission.
     """
 
     def __init__(self, function: MissionFunction, mission_id: str) -> None:
         super().__init__(function, mission_id)
         self.mission = Mission(self)
         self._matched = 0
-        # Of all the history that is known, also what was not taken in yet.
+        # Number of history events scanned, including those not yet processed.
         self._scanned = 0
         self._taken_down = False
 
-    # -- what its worker asks ---------------------------------------------------------------------
+    # -- interface for the worker ------------------------------------------------------------------
 
     @property
     def commands(self) -> int:
-        """Return how many numbered commands of the history it has taken in."""
+        """Return how many numbered commands of the history have been processed."""
         return self._matched
 
     @property
     def closed(self) -> bool:
-        """Whether the history holds the end of this run, and it was taken in."""
+        """Return whether the closing event of this run has been processed."""
         return self.course.closed and not self._pending
 
     def advance(self, history: Sequence[Recorded], events_max: int | None = None) -> bool:
         """
-        Take in the history from where it left off.
+        Process the history from the current position.
 
-        :param history: all of it; what was given before must not have changed.
-        :param events_max: most events to take in now; None: all.
-        :returns: whether all are taken in, or it has stopped.
+        :param history: the complete history; earlier events must not have changed.
+        :param events_max: maximum number of events to process now; None means all.
+        :returns: whether all events are processed or the run has halted.
         """
         self._scan(history)
         end = len(history)
@@ -108,9 +108,9 @@ class Interpreter(Run):
 
     def query(self, name: str, argument: bytes) -> bytes:
         """
-        Ask the code something; it must not change anything by answering.
+        Run a query handler, which must not modify any state.
 
-        :raises MissionError: it has no such query, or the query raised.
+        :raises MissionError: there is no such query, or the handler raised.
         """
         asked = self._queries.get(name)
         if asked is None:
@@ -119,20 +119,20 @@ class Interpreter(Run):
         self._querying = True
         try:
             return pack(asked(unpack(argument, 'the argument')), f"the answer to '{name}'")
-        # The query is the user's: whatever it raises is the answer of this one question.
+        # An exception in the user's handler fails only this query.
         except Exception as error:
             raise MissionError(f'{type(error).__name__}: {error}', 'QueryFailed') from error
         finally:
             self._querying = False
 
     def stop(self, problem: NonDeterminismError) -> None:
-        """Stop for good."""
+        """Halt the run permanently."""
         if self.problem is None:
             self.problem = problem
             self.close()
 
     def close(self) -> None:
-        """Take the code down; it is not used any more."""
+        """Tear down the mission code; the interpreter is unusable afterwards."""
         self._halted = self._taken_down = True
         self.loop.close(Halted())
 
@@ -169,7 +169,7 @@ class Interpreter(Run):
         self._settle()
 
     def _settle(self) -> None:
-        """Run until nothing moves."""
+        """Run until no task can make progress."""
         self.loop.run()
         while self._conditions and self._check_conditions():
             self.loop.run()
@@ -182,7 +182,7 @@ class Interpreter(Run):
                 return True
             try:
                 met = condition()
-            # The condition is the user's; who waits for it is told.
+            # Pass an exception from the user's condition to its awaiter.
             except Exception as error:  # noqa: BLE001
                 self._conditions.remove(entry)
                 future.fail(error)
@@ -281,7 +281,7 @@ class Interpreter(Run):
             task.cancel()
 
     def _where(self) -> str:
-        """Return where the code waits, or begins."""
+        """Return the source location where the code waits, or else where it starts."""
         if self.course.root is not None and not self.course.root.done:
             places = [waits_at(task.coroutine) for task in self.loop.tasks.values()]
             found = [place_text(place) for place in places if place is not None]
@@ -292,10 +292,10 @@ class Interpreter(Run):
 
 def _fits(command: MissionCommandEvent, event: MissionCommandEvent) -> bool:
     """
-    Return whether a command is the one in the history.
+    Return whether a command matches the one in the history.
 
-    Times and retries may be other ones: those of the history hold. How the code ended is only
-    compared in kind: nothing comes after it.
+    Timeouts and retry policies may differ; those in the history apply. Closing commands are
+    compared only by type, since nothing follows them.
     """
     if type(command) is not type(event):
         return False

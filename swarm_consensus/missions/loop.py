@@ -1,12 +1,12 @@
 """
-The loop that mission code runs on: futures and tasks, in one fixed order, and nothing of asyncio.
+Deterministic event loop for mission code, with its own futures and tasks instead of asyncio.
 
-A task is stepped when what it waits for is done, in the order in which that happened. Between two
-facts the loop runs until nothing is ready any more.
+Tasks resume in the order in which their futures complete. Between two facts, the loop runs until no
+task is ready.
 
-Cancellation is a state, not a shot: once a task is asked to end, everything that it waits for is
-asked to end too, now and later, until it has ended, but what it does inside a shield. So clean-up
-is written inside a shield, and cannot hang by accident elsewhere.
+Cancellation is a persistent state: once a task is cancelled, everything that it awaits, now or
+later, is cancelled too, except inside a shield. Clean-up therefore belongs in a shield and cannot
+hang by accident elsewhere.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from swarm_consensus.missions.errors import Cancelled
 
 ValueT = TypeVar('ValueT')
 
-# Steps after one fact before the code is said to run in a circle.
+# Maximum number of steps after one fact before the code counts as an infinite loop.
 STEPS_MAX = 100_000
 
 
 class RunawayError(Exception):
-    """The code goes on and on without waiting for anything."""
+    """The code keeps running without waiting for anything."""
 
 
 class Future(Generic[ValueT]):
     """
-    Something that will be done.
+    A result that becomes available later.
 
-    :ivar retrieved: somebody has seen how it ended.
+    :ivar retrieved: whether the result or error has been retrieved.
     """
 
     __slots__ = ('_callbacks', '_done', '_error', '_value', 'retrieved')
@@ -46,25 +46,25 @@ class Future(Generic[ValueT]):
 
     @property
     def done(self) -> bool:
-        """Whether it has ended, well or not."""
+        """Return whether the future has completed, successfully or not."""
         return self._done
 
     @property
     def failed(self) -> bool:
-        """Whether it has ended with an error that is no cancellation."""
+        """Return whether the future failed with an error other than cancellation."""
         return self._error is not None and not isinstance(self._error, Cancelled)
 
     @property
     def error(self) -> BaseException | None:
-        """Return what it ended with, where it did not end well."""
+        """Return the future's exception, or None."""
         self.retrieved = True
         return self._error
 
     def result(self) -> ValueT:
         """
-        Return what came of it; raises what it ended with.
+        Return the result, or raise the future's exception.
 
-        :raises RuntimeError: it has not ended.
+        :raises RuntimeError: the future is not done yet.
         """
         if not self._done:
             raise RuntimeError('it has not ended yet; await it')
@@ -74,19 +74,19 @@ class Future(Generic[ValueT]):
         return self._value  # type: ignore[no-any-return]
 
     def resolve(self, value: ValueT) -> None:
-        """Let it end well; the first end counts."""
+        """Set the result, unless the future is already done."""
         self._end(value, None)
 
     def fail(self, error: BaseException) -> None:
-        """Let it end with an error; the first end counts."""
+        """Set an exception, unless the future is already done."""
         self._end(None, error)
 
     def cancel(self) -> None:
-        """Ask it to end; it may take its time."""
+        """Request cancellation, which may not be immediate."""
         self.fail(Cancelled('cancelled'))
 
     def when_done(self, callback: Callable[[], None]) -> None:
-        """Have a function called when it ends; at once where it has."""
+        """Register a completion callback; it runs immediately if the future is done."""
         if self._done:
             callback()
         elif self._callbacks is None:
@@ -110,10 +110,10 @@ class Future(Generic[ValueT]):
 
 class Task(Future[ValueT]):
     """
-    A coroutine on its way.
+    A running coroutine.
 
-    :ivar cancelled: it was asked to end.
-    :ivar shield: depth of the shields that it is in.
+    :ivar cancelled: whether cancellation was requested.
+    :ivar shield: nesting depth of the active shields.
     """
 
     __slots__ = ('_loop', '_ready', 'cancelled', 'coroutine', 'shield', 'waits_for')
@@ -129,11 +129,11 @@ class Task(Future[ValueT]):
 
     @property
     def must_end(self) -> bool:
-        """Whether it was asked to end, and is in no shield."""
+        """Return whether the task was cancelled and is not shielded."""
         return self.cancelled and not self.shield
 
     def cancel(self) -> None:
-        """Ask it to end."""
+        """Request cancellation."""
         if self._done:
             return
         self.cancelled = True
@@ -141,13 +141,13 @@ class Task(Future[ValueT]):
             self.waits_for.cancel()
 
     def wake(self) -> None:
-        """Have it stepped."""
+        """Schedule the task to run."""
         if not self._ready and not self._done:
             self._ready = True
             self._loop.ready.append(self)
 
     def step(self) -> None:
-        """Run it to where it waits next."""
+        """Run the task until it next waits."""
         self._ready = False
         self.waits_for = None
         error: BaseException | None = None
@@ -161,7 +161,7 @@ class Task(Future[ValueT]):
             except StopIteration as end:
                 self.resolve(end.value)
                 return
-            # The code is the user's: whatever it raises is how the task ends.
+            # Any exception from the user's code becomes the task's outcome.
             except BaseException as raised:  # noqa: BLE001
                 self.fail(raised)
                 return
@@ -183,9 +183,9 @@ class Loop:
     """
     All tasks of a mission.
 
-    :ivar ready: those to be stepped, in order.
-    :ivar current: the one that is being stepped.
-    :ivar tasks: those that have not ended, in the order in which they began.
+    :ivar ready: tasks that are ready to run, in order.
+    :ivar current: the task that is running.
+    :ivar tasks: unfinished tasks, in start order.
     """
 
     def __init__(self) -> None:
@@ -195,7 +195,7 @@ class Loop:
         self._begun = 0
 
     def spawn(self, coroutine: Coroutine[Any, Any, ValueT]) -> Task[ValueT]:
-        """Begin a task; it inherits the shield of the one that begins it."""
+        """Start a task, which inherits the shield of its parent."""
         current = self.current
         task = Task(self, coroutine, current.shield if current is not None else 0)
         task.cancelled = current is not None and current.cancelled
@@ -212,9 +212,9 @@ class Loop:
 
     def run(self) -> None:
         """
-        Step tasks until none is ready.
+        Run tasks until none is ready.
 
-        :raises RunawayError: that does not come.
+        :raises RunawayError: the step limit was exceeded.
         """
         ready = self.ready
         steps = 0
@@ -229,13 +229,13 @@ class Loop:
 
     def close(self, error: BaseException) -> None:
         """
-        Take the code down, the task that began last first.
+        Tear down all tasks in reverse start order.
 
-        :param error: is raised where it waits.
+        :param error: exception to raise where each task waits.
         """
         for task in reversed(list(self.tasks.values())):
             self.current = task
-            # Clean-up of code that is no longer wanted; what it raises or waits for is nobody's.
+            # The code is being discarded, so ignore whatever its clean-up raises or awaits.
             with suppress(BaseException):
                 task.coroutine.throw(error)
             with suppress(BaseException):

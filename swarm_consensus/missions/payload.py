@@ -1,4 +1,4 @@
-"""Inputs and results: plain values as JSON, one form for each value, so that equal is equal."""
+"""Canonical JSON encoding of inputs and results, so that equal values have equal bytes."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from swarm_consensus.protocols.missions.bounds import PAYLOAD_BYTES_MAX
 
 def pack(value: object, what: str) -> bytes:
     """
-    Return the bytes of a value.
+    Serialize a value.
 
-    :param what: is said in errors.
-    :raises TypeError: JSON has no such value.
-    :raises ValueError: not finite, in a circle, or too large.
+    :param what: description of the value for error messages.
+    :raises TypeError: the value is not JSON-serializable.
+    :raises ValueError: the value is not finite, circular or too large.
     """
     try:
         text = json.dumps(
@@ -34,9 +34,9 @@ def pack(value: object, what: str) -> bytes:
 
 def unpack(data: bytes, what: str) -> object:
     """
-    Return the value of bytes.
+    Deserialize a value.
 
-    :raises ValueError: they are no JSON.
+    :raises ValueError: the data is not valid JSON.
     """
     try:
         value: object = json.loads(data)

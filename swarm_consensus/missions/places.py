@@ -1,11 +1,11 @@
-"""Which line of the user's code asks for something, waits, or has raised."""
+"""Source locations where user code makes a request, waits or raises."""
 
 from __future__ import annotations
 
 import sys
 from typing import Any
 
-# What is at work here and not the user's code, by the folder of its files.
+# Files in this directory are framework code rather than user code.
 _OWN_FOLDER = __file__.rpartition('/')[0]
 
 # file and line
@@ -13,7 +13,7 @@ Place = tuple[str, int]
 
 
 def caller() -> Place:
-    """Return the place in the user's code that called us."""
+    """Return the location of the calling user code."""
     frame = sys._getframe(1)
     while frame.f_code.co_filename.startswith(_OWN_FOLDER):
         if frame.f_back is None:
@@ -23,13 +23,13 @@ def caller() -> Place:
 
 
 def begin_of(function: Any) -> Place:
-    """Return where a function begins."""
+    """Return the location of a function's definition."""
     code = function.__code__
     return (code.co_filename, code.co_firstlineno)
 
 
 def waits_at(coroutine: Any) -> Place | None:
-    """Return where the user's part of a coroutine waits; None: it has none."""
+    """Return the location in user code where a coroutine waits, or None."""
     found = None
     while coroutine is not None:
         frame = getattr(coroutine, 'cr_frame', None)
@@ -40,7 +40,7 @@ def waits_at(coroutine: Any) -> Place | None:
 
 
 def raised_at(error: BaseException, function: Any) -> Place | None:
-    """Return where an exception came from, in the file of a function if it can."""
+    """Return where an exception was raised, preferably in the function's own file."""
     mine = begin_of(function)[0]
     found = None
     trace = error.__traceback__
@@ -53,5 +53,5 @@ def raised_at(error: BaseException, function: Any) -> Place | None:
 
 
 def place_text(place: Place) -> str:
-    """Return a place as people write it."""
+    """Format a location as `file:line`."""
     return f'{place[0].rpartition("/")[2]}:{place[1]}'

@@ -1,8 +1,8 @@
 """
-The code that a robot has: missions and activities, by the names under which they are asked for.
+Registry of a robot's missions and activities, by name.
 
-Each is registered by an entry point, `package.module:function`, or as a function. A mission is
-called by the name of its entry point's function unless it is given another one.
+Each is registered as an entry point (`package.module:function`) or as a function. The name defaults
+to the function's name.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _FINGERPRINT_BYTES = 7
 
 
 class RegistryError(ValueError):
-    """A name or an entry point that is none; the text says what to change."""
+    """A name or an entry point is invalid; the message suggests a fix."""
 
 
 @value
@@ -33,8 +33,8 @@ class MissionCode:
     """
     The code of one mission.
 
-    :param fingerprint: other code has another one, so that a mission that was stopped because its
-        code does not fit goes on when the code has been changed.
+    :param fingerprint: hash of the code, so that a mission halted for diverging from its history
+        resumes once the code changes.
     """
 
     name: str
@@ -59,12 +59,12 @@ class Registry:
 
     @property
     def missions(self) -> tuple[str, ...]:
-        """Return the names of the missions, in order."""
+        """Return the sorted names of the missions."""
         return tuple(sorted(self._missions))
 
     @property
     def activities(self) -> tuple[str, ...]:
-        """Return the names of the activities, in order."""
+        """Return the sorted names of the activities."""
         return tuple(sorted(self._activities))
 
     def add_mission(self, mission: str | MissionFunction, name: str = '') -> None:
@@ -72,7 +72,7 @@ class Registry:
         Register a mission.
 
         :param mission: a coroutine function of (mission, input), or its entry point.
-        :raises RegistryError: it is none, or there is one of this name.
+        :raises RegistryError: the mission is invalid or its name is a duplicate.
         """
         function: Any = load(mission) if isinstance(mission, str) else mission
         name = _checked(name or getattr(function, '__name__', ''), self._missions, 'a mission')
@@ -85,7 +85,7 @@ class Registry:
         """
         Register an activity: a callable of (context, input), or its entry point.
 
-        :raises RegistryError: it is none, or there is one of this name.
+        :raises RegistryError: the mission is invalid or its name is a duplicate.
         """
         found: Any = load(activity) if isinstance(activity, str) else activity
         name = _checked(name or getattr(found, '__name__', ''), self._activities, 'an activity')
@@ -98,7 +98,7 @@ class Registry:
 
     def check_harmless(self, names: Iterable[str]) -> None:
         """
-        Check the setting `harmless_activities`.
+        Validate the `harmless_activities` setting.
 
         :raises RegistryError: it names an activity that this robot does not have.
         """
@@ -108,32 +108,32 @@ class Registry:
                 raise RegistryError(f"harmless_activities: no activity '{name}'; known: {known}")
 
     def mission(self, name: str) -> MissionCode | None:
-        """Return the code of a mission; None: this robot does not have it."""
+        """Return the code of a mission, or None if it is not registered."""
         return self._missions.get(name)
 
     def activity(self, name: str) -> Callable[..., object] | None:
-        """Return an activity; None: this robot does not have it."""
+        """Return an activity, or None if it is not registered."""
         return self._activities.get(name)
 
 
 def named_entry(entry: str) -> tuple[str, str]:
-    """Return name and entry point of `name=entry point`; the name may be missing."""
+    """Split `name=entry point` into name and entry point; the name is optional."""
     name, mark, found = entry.partition('=')
     return (name.strip(), found.strip()) if mark else ('', entry.strip())
 
 
 def load(entry_point: str) -> object:
     """
-    Return what an entry point names.
+    Import the object that an entry point names.
 
-    :raises RegistryError: what is wrong with it, and what to change.
+    :raises RegistryError: the entry point is invalid; the message suggests a fix.
     """
     if not _ENTRY_POINT.fullmatch(entry_point):
         raise RegistryError(f"'{entry_point}' names no function; write package.module:function")
     module_name, _, path = entry_point.partition(':')
     try:
         found: Any = importlib.import_module(module_name)
-    # The module is the user's: any error in it is one of the configuration.
+    # Any error in the user's module is a configuration error.
     except (Exception, SystemExit) as error:
         raise RegistryError(
             f"'{entry_point}': importing {module_name} failed: {type(error).__name__}: {error}; "
@@ -147,7 +147,7 @@ def load(entry_point: str) -> object:
 
 
 def fingerprint(function: FunctionType) -> int:
-    """Return a number of a function and of the other functions of its module."""
+    """Return a hash of a function and the other functions in its module."""
     hashed = hashlib.blake2b(digest_size=_FINGERPRINT_BYTES)
     _add(hashed, function.__code__)
     for name, each in sorted(function.__globals__.items()):
@@ -164,7 +164,7 @@ def _add(hashed: Any, code: CodeType) -> None:
         if isinstance(constant, CodeType):
             _add(hashed, constant)
         elif isinstance(constant, frozenset):
-            # Its order differs from boot to boot.
+            # The order of a frozenset differs between processes.
             hashed.update(repr(sorted(map(repr, constant))).encode())
         else:
             hashed.update(repr(constant).encode())
@@ -184,5 +184,5 @@ def _bind(function: Callable[..., object], what: str, which: str, count: int) ->
     except TypeError as error:
         raise RegistryError(f'{what} must take {which}: {error}') from None
     except ValueError:
-        # Built into the interpreter, with no signature to look at; the call will tell.
+        # Built-in functions may have no signature; a mismatch then shows up in the call.
         pass

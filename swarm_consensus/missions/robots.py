@@ -1,9 +1,9 @@
 """
-The robot that a mission has for a block: found by the allocator, and kept by the mission's history.
+Robot reservations of missions, made by the allocator and persisted in the history.
 
-What keeps it is an activity that runs at that robot as long as the block does. So who has the robot
-stands in one place, which all robots read: a restart of the robot, of the mission's worker or of
-the leader changes nothing. The block loses the robot only when it stays away or goes off duty.
+A reservation is an activity that runs on the robot for the duration of the block. It is stored in
+one place that all robots read, so it survives a restart of the robot, the mission's worker or the
+leader. The block loses the robot only if it stays unreachable or goes off duty.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from swarm_consensus.protocols.missions.events import (
 
 class RobotHandle(ActivityHandle):
     """
-    The activity that keeps a robot.
+    Handle of the activity that reserves a robot.
 
-    :ivar found: gives the name of the robot.
-    :ivar robot: its name; '': none was found yet.
-    :ivar away: nobody knows whether it is there.
-    :ivar lost: why it does not come back; '': it may.
+    :ivar found: future of the robot's name.
+    :ivar robot: name of the robot; '' until one is found.
+    :ivar away: whether the robot is currently unaccounted for.
+    :ivar lost: why the robot is permanently lost; '' if it is not.
     """
 
     __slots__ = ('away', 'found', 'lost', 'robot')
@@ -44,18 +44,18 @@ class RobotHandle(ActivityHandle):
         self.lost = ''
 
     def started(self, event: ActivityStarted) -> None:
-        """Note that a robot is there for the mission, or is there again."""
+        """Record that a robot has been assigned or has returned."""
         self.robot, self.away = event.robot, False
         self.found.resolve(event.robot)
 
     def interrupted(self) -> None:
-        """Note that the robot was restarted, stays paused, or is not heard of."""
+        """Record that the robot restarted, remains paused or is unreachable."""
         self.away = True
 
     def ended(
         self, event: ActivityFailed | ActivityTimedOut | ActivityLost | ActivityCancelled
     ) -> None:
-        """Note that the robot is not kept any more."""
+        """Record that the reservation has ended."""
         if isinstance(event, ActivityTimedOut):
             self.found.fail(TimedOutError('no robot was found in time'))
         self.lost = event.message if isinstance(event, ActivityFailed) else 'it was restarted again'
@@ -63,7 +63,7 @@ class RobotHandle(ActivityHandle):
 
 
 class MissionCalls(Protocol):
-    """What the block needs of the mission."""
+    """The subset of the mission API that a robot block uses."""
 
     @property
     def activity(self) -> Callable[..., ActivityHandle]: ...
@@ -76,10 +76,10 @@ class MissionCalls(Protocol):
 
 class HeldRobot:
     """
-    A robot that a mission has.
+    A robot reserved by a mission.
 
-    :ivar name: of the robot.
-    :ivar lost: why the mission has it no more; '': it has it.
+    :ivar name: name of the robot.
+    :ivar lost: why the mission lost the robot; '' while it is reserved.
     """
 
     def __init__(self, mission: MissionCalls, name: str) -> None:
@@ -90,9 +90,9 @@ class HeldRobot:
 
     def activity(self, name: str, input: object = None, **options: Any) -> ActivityHandle:
         """
-        Have the robot do something; parameters as in `Mission.activity`.
+        Run an activity on this robot; see `Mission.activity` for the parameters.
 
-        :raises RobotLostError: here or when awaited: the mission has lost the robot.
+        :raises RobotLostError: immediately or when awaited, if the mission has lost the robot.
         """
         if self.lost:
             raise RobotLostError(self.name, self.lost)
@@ -102,7 +102,7 @@ class HeldRobot:
         return step
 
     def lose(self, reason: str) -> None:
-        """End what it is to do."""
+        """Mark the robot as lost and abandon its steps."""
         self.lost = reason
         for step in self._steps:
             step.lose(RobotLostError(self.name, reason))
@@ -110,10 +110,10 @@ class HeldRobot:
 
 class RobotBlock:
     """
-    `async with mission.robot(...) as robot`.
+    Context manager returned by `mission.robot(...)`.
 
-    :param begin: asks for the robot.
-    :param patience: how long it may be away, s.
+    :param begin: requests the robot.
+    :param patience: seconds that the robot may be unreachable.
     """
 
     def __init__(
@@ -144,14 +144,14 @@ class RobotBlock:
             self._handle.cancel()
 
     async def _watch(self, handle: RobotHandle, robot: HeldRobot) -> None:
-        """Give the robot up when it stays away."""
+        """Release the robot if it stays unreachable."""
         mission = self._mission
         while True:
             await mission.wait_until(lambda: self._over or handle.lost or handle.away)
             if handle.away and not (self._over or handle.lost):
                 back = mission.wait_until(lambda: self._over or handle.lost or not handle.away)
                 timer = mission.sleep(self._patience)
-                # A stop pauses the timer: no robot can come back while it holds.
+                # A stop pauses the timer, because no robot can return while the stop is active.
                 timer.limits = handle.number
                 await mission.select(back, timer)
                 if back.done:
@@ -166,9 +166,9 @@ class RobotBlock:
 
 def place(at: Sequence[float]) -> tuple[float, float, float]:
     """
-    Return a place of two or three coordinates.
+    Convert two or three coordinates to (x, y, z).
 
-    :raises ValueError: it has another number of them.
+    :raises ValueError: the number of coordinates is wrong.
     """
     if len(at) not in (2, 3):
         raise ValueError(f'at is {at!r}; give x and y, or x, y and z, in m')

@@ -1,4 +1,4 @@
-"""One run of a mission: what its code asks for, its course, and the signals that it is sent."""
+"""One run of a mission: its engine, lifecycle and signals."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarm_consensus.missions.signals import Signals
 
 
 class Run(Engine):
-    """The engine with its parts; the parameters as in `Engine`."""
+    """The engine with its lifecycle and signals; see `Engine` for the parameters."""
 
     def __init__(
         self, function: Callable[[Any, Any], Coroutine[Any, Any, object]], mission_id: str

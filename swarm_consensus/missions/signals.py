@@ -1,4 +1,4 @@
-"""Signals that a mission has been sent: those that wait, and those who wait for them."""
+"""Delivery of a mission's signals to their waiters and handlers."""
 
 from __future__ import annotations
 
@@ -20,8 +20,8 @@ class Signals:
     """
     The signals of one run.
 
-    A signal goes to who has waited the longest for one of its name, else to the handler of its
-    name, else it is kept.
+    A signal goes to the oldest waiter for its name, or else to its handler. If there is neither, it
+    is buffered.
     """
 
     def __init__(self, engine: Engine, course: Course) -> None:
@@ -31,9 +31,9 @@ class Signals:
         self._handlers: dict[str, Handler] = {}
 
     def arrived(self, event: SignalReceived) -> None:
-        """Take one in."""
+        """Deliver or buffer an incoming signal."""
         if self._course.continued is not None:
-            # Whoever would hear it here is being ended.
+            # This run's receivers are being cancelled, so keep the signal for the next run.
             self._engine.unread.append(event)
             self._course.signalled()
             return
@@ -50,7 +50,7 @@ class Signals:
             self._engine.unread.append(event)
 
     def receive(self, name: str) -> Future[object]:
-        """Return a future of the next signal of a name."""
+        """Return a future for the next signal with this name."""
         future: Future[object] = Future()
         for place, event in enumerate(self._engine.unread):
             if event.name == name:
@@ -61,7 +61,7 @@ class Signals:
         return future
 
     def handle(self, name: str, handler: Handler) -> None:
-        """Have a function called for each signal of a name, also for those that came before."""
+        """Register a signal handler and call it for any buffered signals."""
         self._handlers[name] = handler
         waiting = [event for event in self._engine.unread if event.name == name]
         self._engine.unread = [event for event in self._engine.unread if event.name != name]
@@ -75,7 +75,7 @@ class Signals:
                 await given
 
         engine = self._engine
-        # It is nobody's part: it is in no shield, whoever registered it.
+        # The handler is a top-level task and does not inherit the caller's shield.
         current, engine.loop.current = engine.loop.current, None
         task = engine.loop.spawn(handled())
         engine.loop.current = current

@@ -1,4 +1,4 @@
-"""Refuses here, where the author of a mission sees it, what could not go into the log."""
+"""Early validation of step arguments, so that mission authors see what the log would reject."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.protocols.missions.bounds import (
 
 
 def checked_name(name: str, what: str) -> str:
-    """Return the name of a step, a child or a change."""
+    """Validate and return the name of a step, a child or a change."""
     if not isinstance(name, str) or not 0 < len(name) <= NAME_CHARACTERS_MAX:
         raise ValueError(f'the name of {what} has 1 to {NAME_CHARACTERS_MAX} characters')
     name.encode()
@@ -23,7 +23,7 @@ def checked_name(name: str, what: str) -> str:
 
 
 def check_step(robot: str, delivery: Delivery, retry: Retry) -> None:
-    """Check who does a step, and when it is done again."""
+    """Validate the robot, delivery mode and retry policy of a step."""
     if not isinstance(robot, str) or len(robot) > ID_CHARACTERS_MAX:
         raise ValueError(f'the name of a robot has {ID_CHARACTERS_MAX} characters at most')
     robot.encode()
@@ -46,7 +46,7 @@ def check_step(robot: str, delivery: Delivery, retry: Retry) -> None:
 
 
 def milliseconds(seconds: float, what: str) -> int:
-    """Return a time in milliseconds, rounded up."""
+    """Convert seconds to milliseconds, rounding up."""
     if not 0 <= seconds <= DURATION_MS_MAX / 1000:
         raise ValueError(f'{what} is {seconds:g} s; it must be from 0 to a year')
     return -int(-seconds * 1000 // 1)

@@ -1,4 +1,4 @@
-"""Events and commands in words, for errors and listings."""
+"""Human-readable descriptions of events and commands, for errors and listings."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _PAYLOAD_SHOWN = 60
 
 
 def describe(event: Event) -> str:
-    """Return an event or command in a few words, with its number."""
+    """Return a short description of an event or command, with its number."""
     match event:
         case ActivityScheduled():
             where = f' on {event.robot}' if event.robot else ''
@@ -102,6 +102,6 @@ def _shown(data: bytes) -> str:
 
 
 def short(text: str, characters_max: int) -> str:
-    """Return a text that is no longer than that, and which UTF-8 can hold."""
+    """Truncate a text to a maximum length and make it valid UTF-8."""
     text = text.encode('utf-8', 'replace').decode()
     return text if len(text) <= characters_max else text[: characters_max - 3] + '...'

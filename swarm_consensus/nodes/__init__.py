@@ -1,1 +1,1 @@
-"""The rclpy nodes: they convert, enqueue and publish; the thinking is done in lower rooms."""
+"""The rclpy nodes. They convert, enqueue and publish; the logic is in lower-level packages."""

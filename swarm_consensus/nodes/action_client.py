@@ -1,4 +1,4 @@
-"""An action client that outlives two servers of one name."""
+"""An action client that tolerates two servers with the same name."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import rclpy.action
 
 
 def goal_id(data: bytes) -> Any:
-    """Return 16 bytes as the id message of a goal."""
+    """Convert 16 bytes to a goal ID message."""
     message = GoalInfo().goal_id
     message.uuid = list(data)
     return message
@@ -17,14 +17,14 @@ def goal_id(data: bytes) -> Any:
 
 class ActionClient(rclpy.action.ActionClient):
     """
-    The first server that accepts a goal counts.
+    Action client that uses the first server to accept a goal.
 
-    rclpy warns of a second one that comes later, but raises RuntimeError if EventsExecutor has
-    taken both answers at once. That would end the spin.
+    rclpy warns about a second, later response, but raises RuntimeError if EventsExecutor takes both
+    responses together. That would stop the executor.
     """
 
     async def execute(self, taken_data: dict[str, Any]) -> None:
-        """Handle what the executor has taken."""
+        """Handle the data that the executor has taken."""
         if 'goal' in taken_data:
             try:
                 await super().execute({'goal': taken_data.pop('goal')})

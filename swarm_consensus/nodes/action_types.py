@@ -14,12 +14,12 @@ _ACTION = re.compile(r'action:([^:]+):(\w+)/action/(\w+)(?: *\{(\w+): *\$token\}
 
 def action_of(entry: str, name: str, found: str) -> tuple[str, Any, str]:
     """
-    Return the name and the type of the action that an entry names, and the field of its goal that
-    gets the token of the activity; '': none does.
+    Parse an entry into the action's name, its type and the goal field that receives the activity's
+    token ('' if there is none).
 
-    :param entry: as it is written.
-    :param name: of the activity; `found` is what follows it.
-    :raises RegistryError: the type or the field is not there, or the activity has no name.
+    :param entry: the full entry, for error messages.
+    :param name: name of the activity; `found` is the rest of the entry.
+    :raises RegistryError: the type or the field does not exist, or the activity has no name.
     """
     match = _ACTION.fullmatch(found)
     if match is None or not name:

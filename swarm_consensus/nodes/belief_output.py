@@ -1,4 +1,4 @@
-"""Beliefs: what inference_node makes of the answers of a classifier."""
+"""Belief output of inference_node, built from a classifier's results."""
 
 from __future__ import annotations
 
@@ -16,15 +16,15 @@ from swarm_consensus.nodes.inference_output import Arrival, Loaded
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.transport.hashes import labels_hash
 
-# One picture may show many objects at once.
+# One image may show many objects.
 DEPTH = 100
 
 
 class BeliefOutput:
     """
-    Publishes `belief`; see `InferenceOutput`.
+    Publisher of `belief`; see `InferenceOutput`.
 
-    :param numbers: of the beliefs, which count on when the node is configured again.
+    :param numbers: belief sequence numbers, which continue when the node is reconfigured.
     """
 
     unit = 'beliefs'
@@ -45,12 +45,12 @@ class BeliefOutput:
         )
 
     def prepare(self, arrival: Arrival) -> None:
-        """Do nothing: the result depends on the frame alone."""
+        """Do nothing; the result depends only on the frame."""
 
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """See InferenceOutput."""
         log_likelihood = self._rule.apply(answer)
-        # One message for all beliefs: publish() has let go of it when it returns.
+        # Reuse one message for all beliefs; publish() does not keep a reference to it.
         belief = self._belief
         belief.header.stamp = arrival.stamp
         belief.header.frame_id = arrival.frame_id
@@ -74,7 +74,7 @@ class BeliefOutput:
         return {'temperature': f'{self._rule.temperature:g}'}
 
     def trouble(self) -> str:
-        """See InferenceOutput; a belief is whole or not published."""
+        """See InferenceOutput; a belief is either complete or not published."""
         return ''
 
     def destroy(self) -> None:

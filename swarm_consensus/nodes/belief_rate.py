@@ -1,6 +1,6 @@
 """
-How often an inference_node runs its model: at most as its parameter `rate_max` says, and for
-beliefs as the consensus_node of its robot can carry them, which tells that on `flow`.
+Rate limit of an inference_node: its `rate_max` parameter and, for beliefs, the limit that the
+robot's consensus_node publishes on `flow`.
 """
 
 from __future__ import annotations
@@ -16,18 +16,19 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from swarm_consensus.msg import FlowControl
 from swarm_consensus.nodes.managed import ManagedNode
 
-# Without a word from consensus_node for so long, only the parameter counts.
+# If consensus_node is silent for this long, only the parameter applies.
 FLOW_TIMEOUT_S = 5.0
 
 
 class BeliefRate:
     """
-    The limit in force, and the subscription to `flow`, while the node is configured.
+    The effective rate limit and the `flow` subscription of a configured node.
 
-    :param robot: name of this robot; what is said to others does not count.
-    :param limit: is told the limit whenever it may have changed, Hz; 0.0: there is none.
-    :param beliefs: whether beliefs are made; nothing else goes to other robots from here.
-    :ivar flow_hz: what consensus_node can carry; 0.0: it has set no limit.
+    :param robot: name of this robot; messages for other robots are ignored.
+    :param limit: callback that receives the limit in Hz when it may have changed; 0.0 means no
+        limit.
+    :param beliefs: whether the node produces beliefs, its only output that reaches other robots.
+    :ivar flow_hz: limit set by consensus_node; 0.0 if there is none.
     """
 
     def __init__(
@@ -65,16 +66,16 @@ class BeliefRate:
 
     @property
     def has_consensus_node(self) -> bool:
-        """Return whether a consensus_node is there that could set a limit."""
+        """Return whether a consensus_node publishes on `flow`."""
         return bool(self._node.count_publishers(self._subscription.topic_name))
 
     def set_rate_max(self, rate_max_hz: float) -> None:
-        """Take over the parameter."""
+        """Apply the `rate_max` parameter."""
         self._rate_max_hz = rate_max_hz
         self._apply()
 
     def forget_old(self) -> None:
-        """Drop the limit of a consensus_node that is silent; to be called now and then."""
+        """Drop the limit of a silent consensus_node; call this periodically."""
         if self.flow_hz and time.monotonic() - self._told_at > FLOW_TIMEOUT_S:
             self.flow_hz = 0.0
             self._apply()

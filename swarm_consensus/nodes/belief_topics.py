@@ -1,6 +1,6 @@
 """
-What consensus_node and the inference nodes of its robot tell each other: beliefs on `belief`, on
-`inference_status` why there are none, and back on `flow` how many can be made use of.
+Topics between consensus_node and its robot's inference nodes: `belief` carries beliefs,
+`inference_status` explains missing ones, and `flow` returns the rate limit.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from swarm_consensus.nodes.serialized import belief_from_serialized
 from swarm_consensus.runtime.events import FlowNotification
 from swarm_consensus.runtime.subject_events import BeliefsRefused
 
-# Inputs that wait for the runtime beyond which beliefs are dropped.
+# Beliefs are dropped when this many inputs are queued for the runtime.
 INPUTS_WAITING_MAX = 1_000
-# One picture may show many objects at once.
+# One image may show many objects.
 BELIEFS_DEPTH = 100
 STATUS_DEPTH = 10
 
 
 class BeliefTopics(NodePart):
-    """The part of the node for what the networks of this robot believe."""
+    """Node part that receives the beliefs of this robot's inference nodes."""
 
     outputs: ClassVar[tuple[type, ...]] = (FlowNotification,)
 
@@ -62,7 +62,7 @@ class BeliefTopics(NodePart):
         )
 
     def deliver(self, output: FlowNotification) -> None:
-        """Publish how many beliefs are of use."""
+        """Publish the belief rate limit."""
         stamp = self._node.get_clock().now().to_msg()
         self._flow.publish(convert.flow_to_message(output, self._robot, stamp))
 
@@ -71,7 +71,7 @@ class BeliefTopics(NodePart):
         if driver is None:
             return
         if driver.waiting >= INPUTS_WAITING_MAX:
-            # The newest that still comes is worth more than all that would wait.
+            # Drop it: a later belief is more useful than a long backlog.
             self._refused += 1
             return
         if self._refused:

@@ -11,12 +11,13 @@ from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.perception.camera import Calibration, Camera
 from swarm_consensus.perception.errors import PerceptionError, Problems
 
-# Encapsulation and stamp: it comes with each picture, and what follows hardly ever changes.
+# Size of the encapsulation and stamp. The message comes with every image, but the rest rarely
+# changes.
 STAMP_END = 12
 
 
 def calibration_from_message(message: CameraInfo) -> Calibration:
-    """Return the numbers of a message."""
+    """Convert a CameraInfo message to a calibration."""
     roi = message.roi
     region = (roi.x_offset, roi.y_offset, roi.width, roi.height)
     return from_message(Calibration, message, roi=region)
@@ -26,10 +27,10 @@ def camera_taker(
     changed: Callable[[str, Camera], object], problems: Problems, rectified: bool = False
 ) -> Callable[[type, bytes], None]:
     """
-    Return what takes the messages of a `camera_info`, and tells of its camera when it changes.
+    Return a `camera_info` callback that reports changes of the camera model.
 
-    :param changed: called with the frame of the camera and its model.
-    :param rectified: whether the pictures are.
+    :param changed: called with the camera's frame and model.
+    :param rectified: whether the images are rectified.
     """
     known = b''
 

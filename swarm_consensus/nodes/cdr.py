@@ -1,7 +1,7 @@
 """
-CDR, the form of serialized ROS messages: fields one after another, each aligned to its size.
+Reader and writer for CDR, the ROS serialization format of size-aligned fields.
 
-For messages that come so often that making objects of them costs more than all else.
+Used for high-rate messages, where creating message objects would dominate the cost.
 """
 
 from __future__ import annotations
@@ -13,12 +13,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 ENCAPSULATION = b'\0\1\0\0'  # CDR, little endian, no options
-# Alignment counts from behind the encapsulation.
+# Alignment is relative to the end of the encapsulation.
 ORIGIN = len(ENCAPSULATION)
-# A sender may fill up its message to a multiple of 4.
+# A sender may pad its message to a multiple of 4 bytes.
 TRAILING_MAX = 3
 ORDERS = {b'\0\1': '<', b'\0\0': '>'}
-# The least that a string takes: its length.
+# Minimum size of a string: its length field.
 _STRING_BYTES_MIN = 4
 DOUBLE_BYTES = 8
 _LENGTHS = {order: struct.Struct(f'{order}I') for order in '<>'}
@@ -27,7 +27,7 @@ _DOUBLES = {order: np.dtype(f'{order}f8') for order in '<>'}
 
 
 def read_text(data: bytes, start: int, length: int) -> str:
-    """Return a string of CDR; raises ValueError where it is not closed, or not UTF-8."""
+    """Decode a CDR string; raise ValueError if it is unterminated or not UTF-8."""
     if not length:
         return ''
     end = start + length - 1
@@ -38,11 +38,11 @@ def read_text(data: bytes, start: int, length: int) -> str:
 
 class CdrReader:
     """
-    Reads the fields of a message one after another.
+    Sequential reader for the fields of a message.
 
-    Whatever is not there raises struct.error or ValueError, before memory is taken for it.
+    Truncated data raises struct.error or ValueError before any memory is allocated.
 
-    :ivar at: where the next field begins, before its alignment.
+    :ivar at: offset of the next field, before alignment.
     """
 
     def __init__(self, data: bytes, order: str) -> None:
@@ -51,7 +51,7 @@ class CdrReader:
         self.at = ORIGIN
 
     def numbers(self, code: str, size: int, count: int = 1) -> tuple[float, ...]:
-        """Return numbers of one type, a code of `struct` with its size."""
+        """Read numbers of one type, given its `struct` code and size."""
         self.at += -(self.at - ORIGIN) % size
         if count * size > len(self._data) - self.at:
             raise ValueError('the message ends in a number')
@@ -60,7 +60,7 @@ class CdrReader:
         return values
 
     def length(self) -> int:
-        """Return the length of what follows."""
+        """Read a length prefix."""
         at = self.at + -(self.at - ORIGIN) % 4
         length: int = _LENGTHS[self._order].unpack_from(self._data, at)[0]
         self.at = at + 4
@@ -86,7 +86,7 @@ class CdrReader:
         return self.numbers('f', 4, count) if count else ()
 
     def doubles(self, count: int) -> NDArray[np.float64]:
-        """Return so many float64 that stand together."""
+        """Read `count` consecutive float64 values."""
         self.at += -(self.at - ORIGIN) % DOUBLE_BYTES
         if count * DOUBLE_BYTES > len(self._data) - self.at:
             raise ValueError('the message ends in a number')
@@ -95,26 +95,26 @@ class CdrReader:
         return values
 
     def stamp_ns(self) -> int:
-        """Return a builtin_interfaces/Time."""
+        """Read a builtin_interfaces/Time as nanoseconds."""
         at = self.at + -(self.at - ORIGIN) % 4
         seconds, nanoseconds = _STAMPS[self._order].unpack_from(self._data, at)
         self.at = at + 8
         return int(seconds * 1_000_000_000 + nanoseconds)
 
     def end(self) -> None:
-        """Hold that the message ends here."""
+        """Check that the message ends here."""
         if not self.at <= len(self._data) <= self.at + TRAILING_MAX:
             raise ValueError('the message goes on')
 
 
 class CdrWriter:
-    """Writes the fields of a message one after another, little endian."""
+    """Sequential little-endian writer for the fields of a message."""
 
     def __init__(self) -> None:
         self._data = bytearray(ENCAPSULATION)
 
     def number(self, code: str, size: int, number: float) -> None:
-        """Write a number of a type, a code of `struct` with its size."""
+        """Write a number, given its `struct` code and size."""
         self._align(size)
         self._data += struct.pack(f'<{code}', number)
 
@@ -131,7 +131,7 @@ class CdrWriter:
             self.text(each)
 
     def doubles(self, numbers: NDArray[np.float64]) -> None:
-        """Write float64 that stand together."""
+        """Write consecutive float64 values."""
         self._align(DOUBLE_BYTES)
         self._data += numbers.astype(_DOUBLES['<'], copy=False).tobytes()
 
@@ -142,7 +142,7 @@ class CdrWriter:
         self.number('I', 4, nanoseconds)
 
     def block(self, data: bytes) -> None:
-        """Write fields that are serialized already and begin with one of 4 bytes."""
+        """Write already serialized fields that start with a 4-byte field."""
         self._align(4)
         self._data += data
 

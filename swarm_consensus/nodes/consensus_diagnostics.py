@@ -1,4 +1,4 @@
-"""What consensus_node says of itself on /diagnostics."""
+"""Diagnostic status that consensus_node publishes on /diagnostics."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from swarm_consensus.protocols.gossip.swim.messages import State
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.events import PeerLink, RadioStatus, RobotStatus
 
-# Keys: whether the beliefs of the robot count, or why not; and the same in full, a line each.
+# Keys for a summary of whether the robot's beliefs are used, and for the details, one per line.
 SEES = 'sees'
 EVIDENCE = 'evidence'
-# What is to be done as robots have different files, or the log names others.
+# Key for advice when the robots' swarm files differ or the log lists other robots.
 ADMISSION = 'swarm.yaml'
 _OF_SWARM = ': swarm '
 
 
 def _traffic(status: RobotStatus) -> dict[str, str]:
-    """Return what was sent, a line for each class."""
+    """Return the traffic counters, one line per traffic class."""
     return {
         f'traffic {count.traffic_class.name.lower()}': (
             f'{count.offered} offered = {count.sent} sent + {count.coalesced} coalesced + '
@@ -52,7 +52,7 @@ def _radio(radio: RadioStatus) -> dict[str, object]:
 
 
 def _radio_problem(radio: RadioStatus) -> str:
-    """Return this robot's own problem, else that of a peer; '' if none is known."""
+    """Return this robot's radio problem, or else a peer's, or '' if none is known."""
     problems = [radio.problem] if radio.problem else []
     problems += [f'{link.robot}: {link.problem}' for link in radio.links if link.problem]
     if len(problems) > 1:
@@ -61,7 +61,7 @@ def _radio_problem(radio: RadioStatus) -> str:
 
 
 def _short_budget(status: RobotStatus) -> str:
-    """Return the parameters that may be holding traffic back."""
+    """Return the parameters that may be throttling traffic."""
     if status.radio is None or not status.radio.bytes_per_second:
         return 'bytes_per_second'
     return f'{"bytes_per_second or " if status.bytes_per_second else ""}radio_bytes_per_second'
@@ -73,9 +73,9 @@ def _in_state(status: RobotStatus, state: State) -> str:
 
 def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticStatus:
     """
-    Return the state of the swarm as one diagnostic status, WARN without quorum.
+    Return the swarm's state as one diagnostic status, with level WARN without quorum.
 
-    :param conflict: ERROR, as another swarm has the names of this robot.
+    :param conflict: ERROR message if another swarm uses this robot's names.
     """
     frames = status.frames
     has_leader = bool(status.leader)
@@ -180,9 +180,9 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
 @value
 class Sighted:
     """
-    What a robot says on /diagnostics and not in its status.
+    Data that a robot reports on /diagnostics but not in its status.
 
-    :param sees: see `RobotStatus`, as for `admission`; `problems` are its `sight_problems`.
+    :param sees: see `RobotStatus`, as for `admission`; `problems` corresponds to `sight_problems`.
     """
 
     swarm: str
@@ -193,7 +193,7 @@ class Sighted:
 
 
 def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
-    """Return what a status of `diagnosis` says in its values; None: it is no such status."""
+    """Parse a status created by `diagnosis`; return None for any other status."""
     _, of_swarm, swarm = diagnostic.name.partition(_OF_SWARM)
     if not of_swarm:
         return None
@@ -202,6 +202,6 @@ def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
     if SEES not in values or EVIDENCE not in values:
         return None
     problems = tuple(values[EVIDENCE].splitlines())
-    # Robots of an earlier release say nothing of it.
+    # Earlier releases do not report this key.
     admission = values.get(ADMISSION, '')
     return Sighted(swarm, diagnostic.hardware_id, values[SEES], problems, admission)

@@ -1,9 +1,9 @@
 """
-consensus_node: agrees with the other robots over DDS topics (docs/interfaces.md).
+consensus_node: reaches consensus with the other robots over DDS topics (docs/interfaces.md).
 
-The node opens the storage and starts the runtime in a thread of its own. Its parts speak ROS, each
-for one feature; consensus_parts.py lists them. Their callbacks convert and enqueue; the runtime
-thread thinks and publishes by itself, and hands responses back to the executor.
+The node opens the storage and starts the runtime in its own thread. Each of its parts provides the
+ROS interface of one feature (consensus_parts.py). Their callbacks convert and enqueue; the runtime
+thread runs the logic, publishes, and passes responses back to the executor.
 """
 
 from __future__ import annotations
@@ -59,14 +59,14 @@ from swarm_consensus.storage import (
 )
 from swarm_consensus.transport.keys import Keys
 
-# What is wrong with a storage for good. A lock or a full disk may be gone a moment later.
+# Permanent storage errors. A lock conflict or a full disk may be temporary.
 LASTING = (StorageDamaged, StorageForeign, StorageVersionError)
-# While the parts finish what they owe to the other robots.
+# Polling period while the parts finish their pending work for other robots.
 LEAVE_PERIOD_S = 0.005
 
 
 class ConsensusNode(ManagedNode):
-    """One robot's part in the swarm."""
+    """Lifecycle node that connects one robot to the swarm."""
 
     def __init__(self) -> None:
         self._name_conflicts: NameConflicts | None = None
@@ -82,13 +82,13 @@ class ConsensusNode(ManagedNode):
         self._runtime: RobotRuntime | None = None
         self._requests = RuntimeRequests(self)
         self._again = BeginAgain(0, '')
-        # Whether the runtime does nothing more that could be waited for.
+        # Whether the runtime has stopped, so that there is nothing to wait for.
         self._runtime_ended = False
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
         self._frames: FrameTopics | None = None
         self._parts: list[NodePart] = []
-        # Which part delivers what the runtime tells.
+        # The part that handles each type of runtime output.
         self._part_of: dict[type, NodePart] = {}
         values = self._settings.declare(p for p in CONSENSUS_PARAMETERS if p.name == 'autostart')
         self.autostart = bool(values['autostart'])
@@ -144,7 +144,7 @@ class ConsensusNode(ManagedNode):
                 self._parts.append(part)
                 self._part_of.update(dict.fromkeys(part.outputs, part))
 
-    # -- entities, silent while a robot of another swarm has the same names -----------------------
+    # -- entities, muted while a robot of another swarm uses the same names ------------------------
 
     def create_lifecycle_publisher(
         self, kind: Any, topic: str, qos: QoSProfile, **options: Any
@@ -172,13 +172,13 @@ class ConsensusNode(ManagedNode):
         return super().create_service(kind, name, callback, **options)
 
     async def refusal(self) -> str:
-        """Return why this robot takes no goals now; '' where it does."""
+        """Return why this robot currently rejects goals, or '' if it accepts them."""
         return '' if self._name_conflicts is None else await self._name_conflicts.refusal()
 
     # -- lifecycle, while configured --------------------------------------------------------------
 
     def activate(self) -> None:
-        """Open the storage and take part in the swarm."""
+        """Open the storage and join the swarm."""
         config, frames, simulation = self._config, self._frames, self._simulation
         assert config is not None and frames is not None
         assert simulation is not None and self._name_conflicts is not None
@@ -200,7 +200,7 @@ class ConsensusNode(ManagedNode):
             heartbeat_s,
         )
         try:
-            # The runtime may tell them something as soon as it has started.
+            # Start the parts first: the runtime may produce outputs immediately.
             for part in self._parts:
                 part.begin(driver)
             driver.start()
@@ -220,11 +220,11 @@ class ConsensusNode(ManagedNode):
         folder: Path,
         on_damage: OnDamage,
     ) -> Steppable:
-        """Return the runtime of this boot, recorded if the user asks for it; in its thread."""
+        """Create this boot's runtime, with recording if requested; runs in the runtime thread."""
         opened = open_recovering(
             self.storage_place(folder),
             robot=config.robot,
-            # The clock may be wrong; what others heard of this robot is not.
+            # The clock may be wrong, so stay above the last incarnation that peers have seen.
             now_ms=max(time.time_ns() // 1_000_000, self._again.above + 1),
             on_damage=on_damage,
             forgot=self._again.forgot,
@@ -271,12 +271,12 @@ class ConsensusNode(ManagedNode):
         return 1 if runtime is None else runtime.format_in_force
 
     def storage_place(self, folder: Path) -> Place:
-        """Return where this robot keeps its log; called in the thread of the runtime."""
+        """Return the location of this robot's log; called in the runtime thread."""
         assert self._config is not None
         return SqlitePlace(folder, self._config.swarm, self._config.robot)
 
     def leave(self) -> Callable[[], bool]:
-        """Have the parts finish what they owe while the user's nodes can still report."""
+        """Let the parts finish their pending work while the user's nodes can still report."""
         return self._leave(heard=True)
 
     def _leave(self, *, heard: bool) -> Callable[[], bool]:
@@ -286,7 +286,7 @@ class ConsensusNode(ManagedNode):
         return lambda: self._runtime_ended or all(each() for each in left)
 
     def deactivate(self) -> None:
-        """Leave the swarm; requests that wait end without a response."""
+        """Leave the swarm; pending requests end without a response."""
         left = self._leave(heard=False)
         while not left():
             time.sleep(LEAVE_PERIOD_S)
@@ -321,7 +321,7 @@ class ConsensusNode(ManagedNode):
 
     @property
     def subscriptions(self) -> Iterator[Subscription]:
-        """Return what the executor listens to: all but frames and what streams capture."""
+        """Return the executor's subscriptions: all except frames and stream captures."""
         own = () if self._frames is None else self._frames.subscriptions
         return (
             each
@@ -333,7 +333,7 @@ class ConsensusNode(ManagedNode):
         if self._driver is not None:
             self._driver.put(tuned_from(self._settings.values))
 
-    # -- from the runtime, in its thread ----------------------------------------------------------
+    # -- runtime callbacks, in the runtime thread --------------------------------------------------
 
     def _deliver(self, outputs: list[Output]) -> None:
         notices = []
@@ -357,7 +357,7 @@ class ConsensusNode(ManagedNode):
             self._log(notice)
 
     def _log(self, notice: Notice) -> None:
-        # A line for each: rclpy ties each calling line to one severity for ever.
+        # Use separate calls: rclpy permanently binds each call site to one severity.
         if notice.error:
             self.get_logger().error(notice.text)
         elif notice.warning:
@@ -366,17 +366,17 @@ class ConsensusNode(ManagedNode):
             self.get_logger().info(notice.text)
 
     def _failed(self, error: Exception) -> None:
-        """Give up: our name is taken, the storage is damaged, or an invariant broke."""
+        """Abort after a name conflict, storage damage or a broken invariant."""
         self._runtime_ended = True
         if not isinstance(error, (StartError, StorageError)):
             self.get_logger().fatal(''.join(traceback.format_exception(error)))
         if self.executor is not None:
             self.executor.create_task(self.give_up, str(error))
 
-    # -- back in the executor ---------------------------------------------------------------------
+    # -- executor callbacks ------------------------------------------------------------------------
 
     def _begin_again(self) -> None:
-        """Boot once more, as the other robots remember more of this one than its disk does."""
+        """Restart the runtime, because the peers know newer state of this robot than its disk."""
         if self.trigger_deactivate() != SUCCESS or self.trigger_activate() != SUCCESS:
             self.give_up(self.failure)
 

@@ -1,4 +1,4 @@
-"""The parts of consensus_node, a line for each feature with services, topics or actions."""
+"""The parts of consensus_node, one for each feature with services, topics or actions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from swarm_consensus.nodes.task_services import TaskServices
 
 
 def track_topics(context: PartContext) -> NodePart | None:
-    """Return the part for tracks; a robot without them does not even import what they need."""
+    """Return the part for tracks, importing its dependencies only if they are needed."""
     if context.values['map_from_objects']:
         from swarm_consensus.nodes.object_localization import LocalizedObjectTopics
 
@@ -36,9 +36,9 @@ def track_topics(context: PartContext) -> NodePart | None:
     return TrackTopics(context)
 
 
-# Each makes a part, or None where the parameters leave its feature out.
+# Part factories; each returns None if the parameters disable its feature.
 PARTS: tuple[Callable[[PartContext], NodePart | None], ...] = (
-    # First: they tap the topics of the others.
+    # These come first because they tap the other parts' topics.
     StreamServices,
     memory_services,
     SubjectServices,

@@ -1,4 +1,4 @@
-"""From the ROS parameters of consensus_node to the settings of its runtime."""
+"""Conversion of consensus_node's ROS parameters to runtime settings."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ from swarm_consensus.transport.key_files import load_keys
 from swarm_consensus.transport.keys import Keys
 
 MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1}}}')
-# Beside a chunk in its frame.
+# Frame overhead in addition to a chunk.
 CHUNK_OVERHEAD_BYTES = 500
 
 LEVELS = {'fused': Level.FUSED, 'agreed': Level.AGREED, 'committed': Level.COMMITTED}
@@ -68,12 +68,13 @@ def with_defaults(given: Mapping[str, Any]) -> dict[str, Any]:
 
 def robot_from(values: Mapping[str, Any]) -> tuple[RuntimeConfig, Keys | None]:
     """
-    Return the settings of a robot's runtime, and its keys if the swarm has some.
+    Return a robot's runtime settings, and its keys if the swarm uses keys.
 
-    :param values: parameters of the node, by name; those of each subject are among them.
-    :raises ValueError: settings that contradict each other, or the keys, with what to change.
-    :raises KeysError: keys that cannot be used.
-    :raises KeyError: a parameter is not among them.
+    :param values: node parameters by name, including those of each subject.
+    :raises ValueError: the settings conflict with each other or the keys; the message suggests a
+        fix.
+    :raises KeysError: the keys are unusable.
+    :raises KeyError: a parameter is missing.
     """
     robots = len(values['robots'])
     policies = tuple(
@@ -98,9 +99,9 @@ def policy_from(name: str, values: Mapping[str, Any], robots: int) -> Policy:
     """
     Return the policy of a subject.
 
-    :param values: its parameters, by key (composition.subject_parameters).
+    :param values: the subject's parameters, by key (composition.subject_parameters).
     :param robots: size of the swarm.
-    :raises ValueError: what to change, naming the subject.
+    :raises ValueError: a parameter is invalid; the message names the subject and suggests a fix.
     """
     labels = tuple(map(str, values['labels']))
     if len(set(labels)) != len(labels):
@@ -144,7 +145,7 @@ def policy_from(name: str, values: Mapping[str, Any], robots: int) -> Policy:
 
 
 def _liars(place: str, values: Mapping[str, Any], gossip: Gossip, robots: int) -> int:
-    """Return how many robots may lie, where that many can be outvoted."""
+    """Validate and return the number of lying robots to tolerate."""
     liars = int(values['liars'])
     if problem := liars_problem(gossip, liars, robots):
         raise ValueError(f'{place} {problem}')
@@ -152,7 +153,7 @@ def _liars(place: str, values: Mapping[str, Any], gossip: Gossip, robots: int) -
 
 
 def _gossip(place: str, values: Mapping[str, Any], level: Level) -> Gossip:
-    """Return how evidence spreads, where the level and the rule allow it."""
+    """Return the gossip mode, after checking that the level and the rule allow it."""
     word = str(values['gossip'])
     known = {each.value: each for each in Gossip}
     if word not in known:
@@ -163,7 +164,7 @@ def _gossip(place: str, values: Mapping[str, Any], level: Level) -> Gossip:
 
 
 def _rule(place: str, rule: str, level: Level) -> str:
-    """Return a rule that the level has; a user's own is looked for now, not at the first vote."""
+    """Validate a rule for a level; load a user-defined rule now, not at the first vote."""
     if problem := rule_problem(rule, level):
         raise ValueError(f'{place} {problem}')
     if is_entry_point(rule):
@@ -176,9 +177,9 @@ def _rule(place: str, rule: str, level: Level) -> str:
 
 def has_copies(values: Mapping[str, Any]) -> bool:
     """
-    Return whether several robots hold a stream of the event log.
+    Return whether any event log stream is replicated.
 
-    :raises ValueError: a stream that waits for more robots than hold it.
+    :raises ValueError: a stream requires more acknowledgements than it has copies.
     """
     found = False
     for stream in map(str, values.get('streams', ())):
@@ -201,8 +202,8 @@ def config_from(
     Return the settings of the runtime.
 
     :param values: parameters of the node, by name.
-    :param has_keys: whether the robot has keys of the swarm.
-    :raises ValueError: settings that contradict each other, with what to change.
+    :param has_keys: whether the robot has the swarm's keys.
+    :raises ValueError: the settings conflict; the message suggests a fix.
     """
     borne = _tolerance(values, policies, has_keys)
     # All other fields have the names of their parameters.
@@ -229,7 +230,7 @@ def config_from(
 def _tolerance(
     values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
 ) -> Tolerance:
-    """Return what the level agreed bears; a swarm that does not use it need not bear anything."""
+    """Return the fault tolerance of the agreed level; 0 faults if the level is unused."""
     assumption = str(values['agreed_faults'])
     faults_max = int(values['agreed_faults_max'])
     said = assumption != 'auto' or faults_max != -1
@@ -241,9 +242,9 @@ def _tolerance(
 
 def folder_from(values: Mapping[str, Any]) -> Path:
     """
-    Return the folder in which the robot keeps its log.
+    Return the directory of the robot's log.
 
-    :raises ValueError: a robot or swarm name that cannot be that of a folder.
+    :raises ValueError: the robot or swarm name is not a valid directory name.
     :raises StorageError: the user has no home directory.
     """
     swarm, robot, base = (str(values[key]) for key in ('swarm', 'robot', 'storage_folder'))
@@ -254,9 +255,9 @@ def folder_from(values: Mapping[str, Any]) -> Path:
 
 def keys_from(values: Mapping[str, Any]) -> Keys | None:
     """
-    Return the keys of the robot; None where the swarm has none.
+    Return the robot's keys, or None if the swarm has none.
 
-    :raises KeysError: they cannot be used; says what to do.
+    :raises KeysError: the keys are unusable; the message suggests a fix.
     """
     swarm, robot, folder = (str(values[key]) for key in ('swarm', 'robot', 'keys_folder'))
     if not folder:
@@ -267,9 +268,9 @@ def keys_from(values: Mapping[str, Any]) -> Keys | None:
 
 def check_coin(keys: Keys, config: RuntimeConfig) -> None:
     """
-    Hold the keys against what the swarm bears, where it throws their coin.
+    Check the keys against the swarm's fault tolerance if it uses the common coin.
 
-    :raises ValueError: liars could know the coin beforehand, or too few be there to throw it.
+    :raises ValueError: liars could predict the coin, or too few robots might remain to flip it.
     """
     if not config.agreed_lies:
         return
@@ -286,7 +287,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     """
     Return the models that the robot shares with the others, read from their files.
 
-    :raises ValueError: what to change.
+    :raises ValueError: a setting is invalid; the message suggests a fix.
     """
     names = [str(name) for name in values['models']]
     files = [str(file) for file in values['model_files']]
@@ -294,7 +295,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
         return ()
     if find_spec('onnx') is None:
         raise ValueError('sharing a model needs onnx: pip install onnx')
-    # Only robots that share a model need what reads it.
+    # Imported late, because only robots that share a model need these modules.
     from swarm_consensus.inference.errors import ModelError
     from swarm_consensus.inference.initializers import Blueprint
 
@@ -342,9 +343,9 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
 
 def trials_from(values: Mapping[str, Any]) -> dict[str, frozenset[str]]:
     """
-    Return the names of the inference nodes of this robot that try versions of each model.
+    Return the names of the inference nodes that evaluate each model's versions.
 
-    :raises ValueError: one of a model that the robot does not share.
+    :raises ValueError: an entry names a model that the robot does not share.
     """
     nodes: dict[str, set[str]] = {str(name): set() for name in values['models']}
     for entry in values['model_trials']:
@@ -360,9 +361,9 @@ def trials_from(values: Mapping[str, Any]) -> dict[str, frozenset[str]]:
 
 def on_damage_from(values: Mapping[str, Any]) -> OnDamage:
     """
-    Return what to do where the log is damaged.
+    Return the action to take if the log is damaged.
 
-    :raises ValueError: no such choice.
+    :raises ValueError: the value is invalid.
     """
     return OnDamage(str(values['storage_on_damage']))
 

@@ -1,9 +1,8 @@
 """
-Turns ROS messages into the values of the protocols, and back.
+Conversion between ROS messages and protocol values.
 
-Features with messages of their own have a module of their own (keyvalue_convert.py and others).
-Frames and beliefs, which come from anybody, are read by the bytes of their messages instead
-(serialized.py).
+Features with their own messages have their own modules, such as keyvalue_convert.py. Frames and
+beliefs are untrusted and are parsed from their serialized bytes instead (serialized.py).
 """
 
 from __future__ import annotations
@@ -50,13 +49,13 @@ def stamp_to_ns(stamp: Time) -> int:
 
 
 def frame_from_message(message: FrameMessage) -> FrameArrived:
-    """Return the frame in a message, unchecked."""
+    """Return the frame in a message, without validation."""
     header = from_message(FrameHeader, message)
     return FrameArrived(header, message.batch.tobytes(), message.signature.tobytes())
 
 
 def decision_to_message(decision: Decision, stamp: Time) -> DecisionMessage:
-    """Return the message that carries a decision, known at `stamp`."""
+    """Convert a decision to a message with the given stamp."""
     return DecisionMessage(
         stamp=stamp,
         subject=decision.subject,
@@ -82,7 +81,7 @@ def decision_from_message(message: DecisionMessage) -> Decision:
     """
     Return the decision in a message.
 
-    :raises ValueError: a level or status that this version does not know.
+    :raises ValueError: the level or status is unknown to this version.
     """
     return Decision(
         subject=message.subject,
@@ -151,7 +150,7 @@ def radio_to_message(radio: RadioStatus, status: SwarmStatusMessage) -> RadioSta
 
 
 def radio_from_message(message: RadioStatusMessage) -> RadioStatus:
-    """Return the traffic and links in a message; a figure out of range counts as not measured."""
+    """Return the traffic and links in a message; out-of-range values count as unmeasured."""
     links = tuple(
         PeerLink(
             robot=link.robot,
@@ -167,7 +166,7 @@ def radio_from_message(message: RadioStatusMessage) -> RadioStatus:
 
 
 def flow_to_message(flow: FlowNotification, robot: str, stamp: Time) -> FlowControlMessage:
-    """Return the message that limits the beliefs of inference nodes."""
+    """Return the message that limits the belief rate of inference nodes."""
     message = FlowControlMessage()
     message.stamp = stamp
     message.robot = robot
@@ -178,9 +177,9 @@ def flow_to_message(flow: FlowNotification, robot: str, stamp: Time) -> FlowCont
 
 def status_from_message(message: SwarmStatusMessage) -> RobotStatus:
     """
-    Return a robot's view of the swarm in a message; why evidence was dropped is not in it.
+    Return the robot status in a message, which lacks the reasons for dropped evidence.
 
-    :raises ValueError: a role, a traffic class or a state that this version does not know.
+    :raises ValueError: a role, traffic class or state is unknown to this version.
     """
     roles = {number: role for role, number in ROLES.items()}
     if message.role not in roles:
@@ -198,7 +197,7 @@ def status_from_message(message: SwarmStatusMessage) -> RobotStatus:
     return from_message(RobotStatus, message, role=role, peers=peers, evidence_dropped={})
 
 
-# Which topic carries which class; few topics, whose number does not grow with the swarm.
+# Topic of each traffic class; the number of topics does not grow with the swarm.
 FRAME_TOPICS: dict[TrafficClass, str] = {
     TrafficClass.ELECTION: '/swarm/frames/control',
     TrafficClass.LOG: '/swarm/frames/control',

@@ -1,12 +1,12 @@
 """
-Writes to DDS are tried again where the middleware gives up.
+Retries for DDS writes that fail temporarily.
 
-A writer of Fast DDS has one buffer more than its history is deep. The thread that sends old
-messages to a late reader holds one for a moment, and until that thread gets a core again a write
-may find none. Nothing was sent then, and rclpy raises RCLError, which would end the node.
+A Fast DDS writer has one more buffer than its history depth. The thread that resends old messages
+to a late reader holds one briefly, so a write may find no free buffer until that thread is
+scheduled again. Nothing is sent, and rclpy raises RCLError, which would stop the node.
 
-Most writes of services and actions are made inside rclpy, where no argument or subclass reaches
-them, so the methods of its native classes are wrapped.
+Most service and action writes happen inside rclpy, out of reach of arguments or subclasses, so the
+methods of its native classes are wrapped.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from typing import Any
 
 from rclpy.impl.implementation_singleton import rclpy_implementation
 
-# Between the tries, which lets that thread run. What lasts four seconds does not pass by itself.
+# Backoff between retries, which lets that thread run. A failure that lasts four seconds is
+# permanent.
 PAUSES_S = tuple(0.001 * 2**n for n in range(12))
 
 _WRITES = {
@@ -38,7 +39,7 @@ _WRITES = {
 
 @cache
 def retry_writes() -> None:
-    """Have all publishers, services and actions of this process try again."""
+    """Enable write retries for all publishers, services and actions of this process."""
     for name, methods in _WRITES.items():
         kind = getattr(rclpy_implementation, name)
         for method in methods:
@@ -46,7 +47,7 @@ def retry_writes() -> None:
 
 
 def retrying(write: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a function that calls `write` again where that raises RCLError."""
+    """Wrap `write` so that it is retried on RCLError."""
 
     def write_or_retry(*arguments: Any) -> Any:
         for pause_s in PAUSES_S:

@@ -1,4 +1,4 @@
-"""Message definitions as MCAP holds them: a .msg, with those of all that it is made of."""
+"""Message definitions in MCAP format: a .msg file followed by its dependencies."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _PRIMITIVES = frozenset(
 
 def _text(kind: str) -> str:
     package, _, name = kind.replace('/msg/', '/').partition('/')
-    # A ROS that is sourced says where it is; the wheels lie in the environment of this Python.
+    # A sourced ROS sets AMENT_PREFIX_PATH; wheels install into this Python environment.
     prefixes = [*filter(None, os.environ.get('AMENT_PREFIX_PATH', '').split(':')), sys.prefix]
     for prefix in prefixes:
         path = Path(prefix) / 'share' / package / 'msg' / f'{name}.msg'
@@ -30,7 +30,7 @@ def _text(kind: str) -> str:
 
 
 def _parts(kind: str, text: str) -> list[str]:
-    """Return the types that a definition is made of, as package/Name."""
+    """Return the types that a definition depends on, as package/Name."""
     package = kind.partition('/')[0]
     found = [match['type'] for match in _FIELD.finditer(text)]
     return [
@@ -40,10 +40,10 @@ def _parts(kind: str, text: str) -> list[str]:
 
 def definition(kind: str) -> str:
     """
-    Return the definition of a type, as `ros2msg` schemas of MCAP have it.
+    Return the definition of a type as an MCAP `ros2msg` schema.
 
-    :param kind: such as swarm_consensus/msg/Belief.
-    :raises OSError: it, or a part of it, is not installed.
+    :param kind: type name, such as swarm_consensus/msg/Belief.
+    :raises OSError: the type or one of its dependencies is not installed.
     """
     texts = {kind: _text(kind)}
     edge = _parts(kind, texts[kind])
@@ -58,15 +58,15 @@ def definition(kind: str) -> str:
 
 def message_type(kind: str) -> type:
     """
-    Return the class of a type.
+    Return the Python class of a message type.
 
-    :param kind: such as swarm_consensus/msg/Belief.
-    :raises ValueError: it is not installed.
+    :param kind: type name, such as swarm_consensus/msg/Belief.
+    :raises ValueError: the type is not installed.
     """
     package, _, name = kind.partition('/msg/')
     try:
         found = getattr(importlib.import_module(f'{package}.msg'), name, None)
-    except (ImportError, TypeError):  # the latter for a name that begins with a dot
+    except (ImportError, TypeError):  # TypeError if the name starts with a dot
         found = None
     if not isinstance(found, type) or not hasattr(found, 'get_fields_and_field_types'):
         raise ValueError(f"the type of messages '{kind}' is not installed here")

@@ -1,4 +1,4 @@
-"""Detections: what inference_node makes of the answers of a detector."""
+"""Detection output of inference_node, built from a detector's results."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ DEPTH = 10
 
 
 class DetectionOutput:
-    """Publishes `detections`, and `detections_image` for whoever looks; see `InferenceOutput`."""
+    """Publisher of `detections` and, on demand, `detections_image`; see `InferenceOutput`."""
 
     unit = 'pictures'
 
@@ -55,7 +55,7 @@ class DetectionOutput:
         )
 
     def prepare(self, arrival: Arrival) -> None:
-        """Have the depth and the transforms of this image kept while the model runs."""
+        """Retain the depth and transforms for this image while the model runs."""
         if self._places is not None:
             self._places.expect(arrival.frame_id, arrival.stamp_ns)
 
@@ -87,12 +87,12 @@ class DetectionOutput:
         labels: Sequence[str],
     ) -> None:
         """
-        Give what was found in one picture to all who make something of it.
+        Pass the detections of one image to all consumers.
 
-        :param frame_id: of the camera.
-        :param boxes: left, top, right and bottom in px of the picture, [n, 4].
+        :param frame_id: frame of the camera.
+        :param boxes: left, top, right and bottom in image pixels, [n, 4].
         :param scores: 0 to 1, [n].
-        :param classes: index of the label of each, [n].
+        :param classes: label index of each box, [n].
         """
         stamp_ns = stamp.sec * 1_000_000_000 + stamp.nanosec
         names = [labels[number] for number in classes.tolist()]

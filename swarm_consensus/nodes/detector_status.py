@@ -16,7 +16,7 @@ LABELS_SHOWN = 8
 
 
 class RecentResults:
-    """The rate of a detector and its newest result; safe to use from several threads."""
+    """Thread-safe record of a detector's rate and latest result."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -24,13 +24,13 @@ class RecentResults:
         self._newest: tuple[Sequence[str], Sequence[float]] = ((), ())
 
     def add(self, labels: Sequence[str], scores: Sequence[float]) -> None:
-        """Note the label and score of each detection in one image."""
+        """Record the label and score of each detection in one image."""
         with self._lock:
             self._times_s.append(time.monotonic())
             self._newest = labels, scores
 
     def values(self) -> dict[str, str]:
-        """Return the values for the diagnostic status, as far as they are measured."""
+        """Return the available values for the diagnostic status."""
         with self._lock:
             times_s, (labels, scores) = list(self._times_s), self._newest
         if not times_s:

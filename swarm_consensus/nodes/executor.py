@@ -1,11 +1,10 @@
 """
-How a node process starts, spins and ends; shared by all nodes.
+Startup, spinning and shutdown of a node process, shared by all nodes.
 
-Rules: one executor a process, in the main thread. A signal only asks the loop to end, so that
-nothing is torn down under a running callback, and the process leaves with code 0. What keeps a
-node from starting is one sentence on stderr and code 2 (1 where starting it again may help),
-never a traceback. An exception from a callback is a broken invariant and does end the process,
-with its traceback.
+Each process has one executor, in the main thread. A signal only asks the loop to stop, so nothing
+is torn down during a callback, and the process exits with code 0. A startup failure prints one
+sentence to stderr, without a traceback, and exits with code 2 (1 if a restart may help). An
+exception from a callback is a broken invariant and ends the process with a traceback.
 """
 
 from __future__ import annotations
@@ -44,22 +43,22 @@ from swarm_consensus.runtime.garbage import tamed_garbage_collector
 if TYPE_CHECKING:
     from rclpy.executors import Executor
 
-# The loop wakes at least this often. EventsExecutor needs some timeout: without one it burns a
-# core and its timers never fire.
+# Maximum wait of the loop. EventsExecutor needs a timeout; without one it busy-loops and its timers
+# never fire.
 SPIN_PERIOD = 1.0  # s
-# How often a node that is about to end is asked whether it has finished.
+# Polling period while a node finishes its pending work before exiting.
 LEAVE_PERIOD = 0.05  # s
 KILTED_RCLPY = 9  # major version
-# What a restart does not cure.
+# Errors that a restart does not fix.
 NO_STARTS = (StartError, NameValidationException, NoLogFolderError)
 
 
 def begin(**options: Any) -> None:
     """
-    Call rclpy.init, with these options, in an environment that it can begin in.
+    Prepare the environment and call rclpy.init with these options.
 
-    :raises NoLogFolderError: there is no folder for logs; says what to set.
-    :raises StartError: a parameter file cannot be read; says where and why.
+    :raises NoLogFolderError: there is no log directory; the message says what to set.
+    :raises StartError: a parameter file cannot be read; the message says where and why.
     """
     middleware.use_profile()
     use_home()
@@ -75,9 +74,9 @@ def begin(**options: Any) -> None:
 
 def make_context() -> Context:
     """
-    Return a context of its own, begun; for a program that is no node and sees to its own signals.
+    Return a new initialized context, for a non-node program that handles its own signals.
 
-    The domain and the middleware are those of the environment.
+    The domain and the middleware come from the environment.
     """
     context = Context()
     begin(args=[], context=context, signal_handler_options=SignalHandlerOptions.NO)
@@ -86,28 +85,28 @@ def make_context() -> Context:
 
 def make_executor(context: Context | None = None) -> Executor:
     """
-    Best executor that this ROS distribution has: EventsExecutor (from Kilted), else single.
+    Return the best available executor: EventsExecutor from Kilted on, else single-threaded.
 
-    EventsExecutor costs about a sixth a message. It knows no guard conditions; `create_task` is
-    what wakes either kind from another thread. Jazzy has one too since rclpy 7.1.5, but that one
-    does not await the coroutines of services and subscriptions. Either kind parks the coroutines
-    that it gets by `create_task` (parking.py).
+    EventsExecutor costs about a sixth as much per message. It does not support guard conditions;
+    use `create_task` to wake either kind from another thread. Jazzy has it since rclpy 7.1.5, but
+    that version does not await service and subscription coroutines. Both kinds park coroutines
+    passed to `create_task` (parking.py).
 
-    :param context: None: the default one.
+    :param context: ROS context; None uses the default.
     """
     major = int(version('rclpy').partition('.')[0])
     if major < KILTED_RCLPY:
         return parking_single_executor(context)
     executor = parking_events_executor(rclpy.get_default_context() if context is None else context)
-    # With exactly one node it crashes in native code when a task raises, and the error is lost.
-    # Two of these, as some executors get no real node.
+    # With exactly one node, EventsExecutor crashes in native code when a task raises, losing the
+    # error. Add two placeholders, since some executors get no real node.
     for _ in range(2):
         executor.add_node(_NoNode())
     return executor
 
 
 class _NoNode:
-    """Counts as a node in EventsExecutor, and has nothing to run."""
+    """Placeholder node for EventsExecutor, with no entities."""
 
     subscriptions = timers = clients = services = waitables = guards = ()
 
@@ -119,7 +118,7 @@ def spin(executor: Executor, stop: threading.Event) -> None:
 
 
 def leave(executor: Executor, node: ManagedNode) -> None:
-    """Run callbacks until the node has finished what it owes to others; it keeps that short."""
+    """Run callbacks until the node has finished its pending work, which it keeps brief."""
     left = node.leave()
     while not left() and rclpy.ok():
         executor.spin_once(timeout_sec=LEAVE_PERIOD)
@@ -127,14 +126,14 @@ def leave(executor: Executor, node: ManagedNode) -> None:
 
 class StopOnSignal:
     """
-    Set an event on SIGINT and SIGTERM, at once, whatever native code the main thread is in.
+    Sets an event immediately on SIGINT and SIGTERM, even if the main thread is in native code.
 
-    Python runs its handlers only between bytecodes, and the executor may be inside C++ for a
-    second; the wake-up pipe is written by the C handler itself, and a thread of ours reads it.
-    Create it in the main thread.
+    Python runs signal handlers only between bytecodes, and the executor may stay in C++ for a
+    second. The C handler writes to a wake-up pipe instead, which a helper thread reads. Create this
+    object in the main thread.
 
-    :ivar event: others may set it too.
-    :ivar signalled: whether a signal came.
+    :ivar event: the stop event; other code may set it too.
+    :ivar signalled: whether a signal was received.
     """
 
     def __init__(self) -> None:
@@ -146,26 +145,26 @@ class StopOnSignal:
         os.set_blocking(self._write, False)
         signal.set_wakeup_fd(self._write, warn_on_full_buffer=False)
         for number in (signal.SIGINT, signal.SIGTERM):
-            # The pipe does the work; a Python handler must exist for it to be written to.
+            # The pipe is written only if a Python handler is installed.
             signal.signal(number, lambda *_: None)
-        # Whoever started the process may have let them wait until here (composition/child_process).
+        # The parent may have blocked these signals until now (composition/child_process).
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
         threading.Thread(target=self._wait, name='signals', daemon=True).start()
 
     def wake_by(self, wake: Callable[[], object]) -> None:
-        """Also call `wake`, from the signal thread, when a signal comes."""
+        """Also call `wake` from the signal thread when a signal arrives."""
         with self._lock:
             self._wake = wake
 
     def close(self) -> None:
-        """Ignore signals from here on: the process is on its way out."""
+        """Ignore further signals, because the process is exiting."""
         with self._lock:
             self._wake = lambda: None
         signal.set_wakeup_fd(-1)
-        os.close(self._write)  # ends the thread, which closes the other end
+        os.close(self._write)  # stops the thread, which closes the other end
 
     def _wait(self) -> None:
-        # Launchers often send SIGINT twice and SIGTERM after it: each is the same wish.
+        # Launchers often send SIGINT twice and then SIGTERM; treat them all the same.
         while os.read(self._read, 64):
             with self._lock:
                 self.signalled = True
@@ -182,11 +181,11 @@ def program(
     arguments: Sequence[str] | None = None,
 ) -> int:
     """
-    Be the program of a node: answer to --help, or run it (see `run`); returns the exit code.
+    Handle --help or run a node (see `run`), and return the exit code.
 
-    :param name: of the executable.
-    :param about: documentation of its module.
-    :param parameters: what the node declares.
+    :param name: name of the executable.
+    :param about: docstring of the node's module.
+    :param parameters: parameters that the node declares.
     """
     if wants_help(arguments):
         print(usage(name, about, parameters))
@@ -196,23 +195,24 @@ def program(
 
 def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None) -> int:
     """
-    Run one node until it is told to end.
+    Run one node until it is asked to stop.
 
-    :param build: makes the node; called after rclpy.init.
-    :param arguments: command line with ROS arguments; None: that of the process.
-    :return: exit code: 0 after a signal or a `shutdown` transition; 2 if it could not start or
-        gave up for a reason that a restart does not cure; 1 if it could not start for another. A
-        node that wants to begin anew has the process do so, as it was called, and nothing returns.
+    :param build: creates the node; called after rclpy.init.
+    :param arguments: command line with ROS arguments; None uses that of the process.
+    :return: exit code: 0 after a signal or a `shutdown` transition; 2 for a failure that a restart
+        does not fix; 1 for any other startup failure. If the node requests a restart, the process
+        re-executes itself and this function does not return.
     """
     stop, deadline = StopOnSignal(), ExitDeadline()
     code = 1
     try:
         code, anew = _run_node(build, arguments, stop, deadline)
-        # What is left of the node hangs in cycles, and with it the participant of DDS. It must be
-        # gone before Python is: threads of DDS that outlive that crash the process now and then.
+        # Reference cycles keep the node and its DDS participant alive. Collect them before Python
+        # exits, because leftover DDS threads occasionally crash the process.
         gc.collect()
     finally:
-        # The caller may have more to do; the libraries are unloaded after that.
+        # The caller may have more work, so restart the deadline at exit, when libraries are
+        # unloaded.
         deadline.cancel()
         atexit.register(deadline.start, code)
     if anew and not stop.signalled:
@@ -226,7 +226,7 @@ def _run_node(
     stop: StopOnSignal,
     deadline: ExitDeadline,
 ) -> tuple[int, bool]:
-    """Run one node until it is told to end; returns the exit code and whether to begin anew."""
+    """Run one node until it stops; return the exit code and whether to restart."""
     node = None
     executor = None
     spinning = False
@@ -238,10 +238,10 @@ def _run_node(
             )
             node = build()
         executor = make_executor()
-        # An empty task ends the wait of spin_once in both executors; wake() does so in neither.
+        # An empty task wakes spin_once in both executors; wake() works in neither.
         stop.wake_by(lambda: executor.create_task(lambda: None))
         executor.add_node(node)
-        # Unless it was told to end, a node that hangs has failed, and launchers start it again.
+        # A node that hangs without being asked to stop counts as failed, so launchers restart it.
         node.when_finished(lambda: deadline.start(node.exit_code or int(not stop.signalled)))
         node.when_finalized(stop.event.set)
         if node.autostart and not stop.event.is_set():
@@ -273,11 +273,11 @@ def _run_node(
 
 def _begin_anew() -> NoReturn:
     """
-    Have the same program take the place of this one, in the same process.
+    Restart by re-executing the same program in this process.
 
-    In one program rclpy.init twice is not enough: Fast DDS keeps what it knows of the network.
+    Calling rclpy.init again is not enough, because Fast DDS caches its network information.
     """
-    # A signal that comes in between waits until there is somebody to heed it (StopOnSignal).
+    # Block signals until the new program can handle them (StopOnSignal).
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
     sys.stdout.flush()
     sys.stderr.flush()

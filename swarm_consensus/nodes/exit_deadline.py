@@ -1,9 +1,9 @@
 """
-Ends a process that hangs after its node has finished its work.
+Terminates a process that hangs after its node has finished.
 
-A middleware that deadlocks while it is torn down keeps the process, and then neither a launcher nor
-systemd starts the node again. Python's global lock may be held meanwhile, so no Python runs here: a
-timer of the C library calls `_exit`.
+If the middleware deadlocks during teardown, the process stays alive and neither a launcher nor
+systemd restarts the node. The GIL may be held at that point, so a C library timer calls `_exit`
+without running any Python.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ import os
 import sys
 import time
 
-# Tearing down takes half a second, and some seconds on a machine that is overloaded.
+# Teardown takes half a second, or a few seconds on an overloaded machine.
 DEADLINE_S = 30
 _SIGEV_THREAD = 2
 _STDERR = 2
 
 
 class _Notification(ctypes.Structure):
-    """The `struct sigevent` of Linux, with room for the rest of it."""
+    """Linux's `struct sigevent`, padded to cover the remaining fields."""
 
     _fields_ = (
         ('argument', ctypes.c_long),
@@ -33,19 +33,19 @@ class _Notification(ctypes.Structure):
 
 
 class ExitDeadline:
-    """The time that is left to a process; on other systems than Linux there is no limit."""
+    """Deadline for process exit; it has no effect on systems other than Linux."""
 
     def __init__(self) -> None:
         self._timer: ctypes.c_void_p | None = None
 
     def start(self, code: int) -> None:
-        """After `DEADLINE_S`, print where the threads hang and exit with this code."""
+        """After `DEADLINE_S`, print all threads' tracebacks and exit with this code."""
         if sys.platform != 'linux':
             return
         self.cancel()
         library, timer = _library(), ctypes.c_void_p()
         call = _Notification(code, 0, _SIGEV_THREAD, ctypes.cast(library._exit, ctypes.c_void_p))
-        # No period; the traceback gets a second.
+        # One-shot timer, with an extra second to print the tracebacks.
         once = (ctypes.c_long * 4)(0, 0, DEADLINE_S + 1, 0)
         if library.timer_create(
             time.CLOCK_MONOTONIC, ctypes.byref(call), ctypes.byref(timer)
@@ -57,7 +57,7 @@ class ExitDeadline:
         faulthandler.dump_traceback_later(DEADLINE_S, file=_STDERR)
 
     def cancel(self) -> None:
-        """Let the process go on; harmless where nothing was started."""
+        """Cancel the deadline; this does nothing if it was not started."""
         if self._timer is not None:
             faulthandler.cancel_dump_traceback_later()
             _library().timer_delete(self._timer)

@@ -1,9 +1,9 @@
 """
-The topics of the frames, read and written by the runtime's own thread.
+Frame topics, read and written directly by the runtime thread.
 
-Every message between robots passes here, so no message object is made (serialized.py) and no
-other thread is woken: the runtime's thread itself waits in a wait set for the subscriptions, which
-the executor must not be given as well. Direct frames travel on inbox topics (inbox_topics.py).
+All traffic between robots passes through here, so no message objects are created (serialized.py)
+and no other thread is woken. The runtime thread waits on the subscriptions in its own wait set, so
+the executor must not have them too. Direct frames use inbox topics (inbox_topics.py).
 """
 
 from __future__ import annotations
@@ -27,25 +27,25 @@ from swarm_consensus.runtime.events import Arrival, FrameArrived, FramesOutOfRea
 from swarm_consensus.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
 
 _CONTROL, _BULK = FRAME_TOPICS[TrafficClass.ELECTION], FRAME_TOPICS[TrafficClass.BULK]
-# The topics for direct frames below each shared topic. Beliefs use the inbox of bulk.
+# Topics for direct frames below each shared topic. Beliefs use the bulk inbox.
 _DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
-# A leader gets answers from all robots at once, so its queues grow with their number.
+# A leader receives responses from all robots concurrently, so queue depth scales with their number.
 _INBOX_DEPTH_PER_ROBOT = 2
 
 
 class FrameTopics:
     """
-    Publishers and subscriptions of the frames: the ports `Transport` and `Inbox` of a runtime.
+    Frame publishers and subscriptions: the runtime's `Transport` and `Inbox` ports.
 
-    `send`, `wait` and `take` are for the runtime's thread alone, `wake` for every thread, and the
-    rest for when the runtime does not run.
+    Only the runtime thread may call `send`, `wait` and `take`. `wake` is thread-safe. Call the
+    other methods only while the runtime is stopped.
 
-    :param node: owns the entities.
+    :param node: node that owns the entities.
     :param robot: the name of this robot.
     :param robots: all robots that the configuration names.
-    :param receivers: robots that it expects to send direct frames to regularly.
-    :param reaches: whether frames of a robot arrive here; None: all that DDS brings do.
-    :param clock: monotonic, in seconds.
+    :param receivers: robots that are expected to receive direct frames regularly.
+    :param reaches: returns whether a robot is in range; None accepts all frames that DDS delivers.
+    :param clock: monotonic clock in seconds.
     """
 
     def __init__(
@@ -67,7 +67,7 @@ class FrameTopics:
             )
             for topic in sorted(set(FRAME_TOPICS.values()))
         }
-        # The most urgent first.
+        # Most urgent topic first.
         topics = dict.fromkeys(topic for _, topic in sorted(FRAME_TOPICS.items()))
         self.subscriptions: list[Subscription] = []
         for topic in topics:
@@ -92,7 +92,7 @@ class FrameTopics:
             int(each): (self._publishers[topic], self._inboxes.get(topic, self._inboxes[_BULK]))
             for each, topic in FRAME_TOPICS.items()
         }
-        # Of the frames that were sent from here, which DDS also delivers here.
+        # Origin of our own frames, which DDS also delivers back to us.
         self._own: tuple[int, int, str, int] | None = None
         self._handles = [subscription.handle for subscription in self.subscriptions]
         self._by_pointer = {handle.pointer: handle for handle in self._handles}
@@ -127,7 +127,7 @@ class FrameTopics:
                 shared.publish(data)
 
     def wait(self, timeout_s: float) -> None:
-        """Sleep until a frame is there, `wake` is or was called, or the time is over."""
+        """Block until a frame arrives, `wake` is or was called, or the timeout expires."""
         wait_set = self._wait_set
         with wait_set:
             wait_set.clear_entities()
@@ -139,14 +139,14 @@ class FrameTopics:
         self._readable = [self._by_pointer[pointer] for pointer in ready]
 
     def wake(self) -> None:
-        """End the wait under way, or else the next one."""
+        """Interrupt the current wait, or else the next one."""
         self._alarm.trigger()
 
     def take(self, count_max: int) -> list[Arrival]:
         """
-        Return the frames that are there, the topic of the most urgent classes first.
+        Return the available frames, most urgent topic first.
 
-        Those that came back to their sender are left out, as its guard would do.
+        This robot's own frames are dropped, as the guard would do.
         """
         taken: list[Arrival] = []
         out_of_reach = 0
@@ -169,7 +169,7 @@ class FrameTopics:
         return taken
 
     def forget(self) -> None:
-        """Drop the frames that came while the runtime did not run."""
+        """Drop the frames that arrived while the runtime was stopped."""
         for handle in self._handles:
             while handle.take_message(FrameMessage, True) is not None:
                 pass

@@ -1,8 +1,8 @@
 """
-Whether this host has come to addresses that DDS does not know.
+Detection of new host addresses that DDS does not know.
 
-Fast DDS and Cyclone DDS look at the network interfaces when their participant is made, and never
-again: a robot whose nodes start before its Wi-Fi has an address would stay deaf for ever.
+Fast DDS and Cyclone DDS read the network interfaces only when the participant is created. A robot
+whose nodes start before its Wi-Fi has an address would never reach its peers.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ from rclpy.timer import Timer
 from swarm_consensus.composition import cyclone, middleware
 
 LOOK_S = 2.0
-# An address must be there, and the node alone, at so many looks in a row: a DHCP client may yet
-# change its mind.
+# Consecutive checks that must find a new address and no peers: a DHCP client may still change the
+# address.
 LOOKS = 2
 
-# Of netdevice(7): the flags and the address of an interface.
+# netdevice(7) ioctls that read the flags and the address of an interface.
 _SIOCGIFFLAGS, _SIOCGIFADDR = 0x8913, 0x8915
 _UP, _LOOPBACK, _RUNNING = 0x1, 0x8, 0x40
 _REQUEST = struct.Struct('16s16s')
 _FLAGS = struct.Struct('H')
-# Where in the answer the address stands, behind its family and a port.
+# Position of the address in the result, after the family and the port.
 _ADDRESS = slice(20, 24)
 
 
 def host_addresses() -> frozenset[str]:
-    """Return the first IPv4 address of each interface that works and is not the loopback."""
+    """Return the first IPv4 address of each running interface except loopback."""
     found = set()
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
         for _, name in socket.if_nameindex():
@@ -46,7 +46,7 @@ def host_addresses() -> frozenset[str]:
                 )
                 answer = fcntl.ioctl(asked, _SIOCGIFADDR, request)
             except OSError:
-                # It has none, or went while we looked.
+                # The interface has no address or was just removed.
                 continue
             if flags & _UP and flags & _RUNNING and not flags & _LOOPBACK:
                 found.add(socket.inet_ntoa(answer[_ADDRESS]))
@@ -54,7 +54,7 @@ def host_addresses() -> frozenset[str]:
 
 
 def reaches_out() -> bool:
-    """Return whether DDS is to reach other hosts, by the environment."""
+    """Return whether the environment lets DDS reach other hosts."""
     wanted = os.environ.get('ROS_AUTOMATIC_DISCOVERY_RANGE', '').upper()
     if wanted == 'OFF' or os.environ.get('ROS_LOCALHOST_ONLY') == '1':
         return False
@@ -66,11 +66,11 @@ def reaches_out() -> bool:
 @contextmanager
 def loopback_too() -> Iterator[None]:
     """
-    Have Cyclone DDS use the loopback beside the network, in participants that are made meanwhile.
+    Make Cyclone DDS participants created in this context also use loopback.
 
-    Else nodes of this host that started before the network did would not be heard.
+    Otherwise local nodes that started before the network would be unreachable.
     """
-    # Without a network it is on the loopback by itself, and does not start where told so twice.
+    # Without a network, Cyclone DDS already uses loopback and fails to start if it is listed twice.
     if not (reaches_out() and host_addresses()):
         yield
         return
@@ -79,15 +79,15 @@ def loopback_too() -> Iterator[None]:
     try:
         yield
     finally:
-        # The process may begin anew, and without a network then.
+        # The process may later restart without a network.
         os.environ['CYCLONEDDS_URI'] = given
 
 
 class RestartableNode(Protocol):
-    """A node whose process can begin anew."""
+    """A node whose process can restart."""
 
     def start_anew(self, reason: str) -> None:
-        """End, and have the process begin anew."""
+        """Shut down and restart the process."""
 
     def restart_or_ask(self, reason: str) -> None:
         """Restart if that loses no state, else ask the operator to."""
@@ -103,15 +103,15 @@ class AddressWatch:
     """
     Restarts a node that is alone after its host got a new address.
 
-    A node that still hears its peers keeps running: after a restart it hears the older nodes of its
-    host only if they have an address in common. So a robot restarts in two steps: consensus_node
+    A node that still reaches its peers keeps running: after a restart it can reach older nodes on
+    its host only if they share an address. A robot therefore restarts in two steps: consensus_node
     when it has lost the other robots, then each node that has lost consensus_node.
 
-    :param node: begins anew.
-    :param known: the addresses that there were when its participant was made.
-    :param is_alone: whether it hears nobody whom it is there for.
-    :param missed: what is the matter then, for people: 'no other robot is heard'.
-    :param look: returns the addresses that there are.
+    :param node: node to restart.
+    :param known: host addresses at the time the participant was created.
+    :param is_alone: returns whether the node has lost all its peers.
+    :param missed: log text for that case, such as 'no other robot is heard'.
+    :param look: returns the current host addresses.
     """
 
     def __init__(
@@ -134,14 +134,14 @@ class AddressWatch:
         self._timer: Timer = node.create_timer(LOOK_S, self.look, clock=steady)
 
     def close(self) -> None:
-        """Look no more."""
+        """Stop polling."""
         self._node.destroy_timer(self._timer)
 
     def look(self) -> None:
-        """Look whether there are other addresses now."""
+        """Check whether the host addresses have changed."""
         now = self._look()
         new = now - self._known
-        # A neighbour that begins anew is away for a moment, and no reason to do so too.
+        # A restarting peer is briefly absent; that must not restart this node too.
         alone = bool(new) and self._is_alone()
         self._looks = self._looks + 1 if alone and now == self._seen else int(alone)
         self._seen = now

@@ -2,13 +2,13 @@
 Inbox topics, which carry a direct frame to its receiver only.
 
 Every robot subscribes to two topics of its own. DDS announces each publisher to all participants,
-so a robot has publishers only for the inboxes that it needs: from the start for its ring neighbours
-and where either robot is one of the first voters, and otherwise once it sends there regularly.
-Other direct frames take a *detour* over a topic that is already connected: urgent ones that of the
-receiver's group, and the rest a shared topic.
+so a robot creates inbox publishers only where needed: at startup for its ring neighbours and if
+either robot is an initial voter, otherwise once it sends there regularly. Other direct frames take
+a *detour* over a connected topic: urgent frames use the receiver's group topic, the rest a shared
+topic.
 
-Content filters are no alternative. Cyclone DDS and the rclpy of Jazzy have none, and Fast DDS
-applies at most 32 at the writer and adds 16 bytes for each to every packet.
+Content filters are not an option. Cyclone DDS and Jazzy's rclpy lack them; Fast DDS applies at most
+32 at the writer and adds 16 bytes per filter to every packet.
 """
 
 from __future__ import annotations
@@ -28,17 +28,17 @@ from swarm_consensus.runtime.overlay import ring_neighbours
 
 # Part of the wire format.
 GROUPS = 16
-# Bounds the publishers of a swarm in which all robots vote.
+# Limits the number of publishers in a swarm where all robots vote.
 VOTERS_PREPARED_MAX = 7
 # A publisher is created after this much traffic within the window. Announcing one costs about as
 # much as sending these bytes to all robots.
 REGULAR_BYTES = 4_000
 REGULAR_FRAMES = 12
 WINDOW_S = 30.0
-# A subscription drops frames until it has discovered their publisher, which cannot tell when that
-# is. So a new publisher stays unused while DDS may still be repeating a lost announcement.
+# A subscription drops frames until it discovers their publisher, and the publisher cannot detect
+# that. A new publisher therefore stays unused while DDS may still be resending a lost announcement.
 DISCOVERY_S = 3.0
-# A transfer of more bytes switches sooner: resending pieces is cheaper than sending them to all.
+# Larger transfers switch to the inbox sooner: resending pieces is cheaper than broadcasting them.
 TRANSFER_BYTES = 32_000
 TRANSFER_DISCOVERY_S = 0.2
 
@@ -59,7 +59,7 @@ def group_topic(shared_topic: str, robot: str) -> str:
 
 
 def expected_receivers(robot: str, robots: Sequence[str], voters_max: int) -> list[str]:
-    """Return the robots to create publishers for at the start, so a new leader needs none."""
+    """Return the robots that get publishers at startup, so a new leader creates none."""
     voters = robots[: min(voters_max or VOTERS_PREPARED_MAX, VOTERS_PREPARED_MAX)]
     expected = robots if robot in voters else (*voters, *ring_neighbours(robot, robots))
     return [each for each in dict.fromkeys(expected) if each != robot]
@@ -67,7 +67,7 @@ def expected_receivers(robot: str, robots: Sequence[str], voters_max: int) -> li
 
 @dataclass(slots=True)
 class _Detour:
-    """Detoured traffic for one inbox, since a window began or a publisher was made."""
+    """Detoured traffic for one inbox since the window start or publisher creation."""
 
     since_s: float
     frames: int = 0
@@ -77,12 +77,12 @@ class _Detour:
 
 class InboxPublishers:
     """
-    Publishers for the inboxes below one shared topic; for one thread at a time.
+    Publishers for the inboxes below one shared topic. Not thread-safe.
 
     :param topic: the shared topic, after remapping.
-    :param receivers: robots whose publishers are created at once.
-    :param others: robots for whose groups publishers are created at once.
-    :param clock: monotonic, in seconds.
+    :param receivers: robots whose publishers are created immediately.
+    :param others: robots whose group publishers are created immediately.
+    :param clock: monotonic clock, in seconds.
     """
 
     def __init__(
@@ -127,7 +127,7 @@ class InboxPublishers:
             self._ready.get(robot, detour)(data)
 
     def _count_detour(self, robot: str, size: int) -> None:
-        """Count a frame, and create the robot's publisher or make it ready when that is due."""
+        """Count a frame, and create or enable the robot's publisher when due."""
         now_s = self._clock()
         detour = self._detours.get(robot)
         if detour is None or (detour.publish is None and now_s - detour.since_s > WINDOW_S):

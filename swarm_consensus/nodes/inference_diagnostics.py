@@ -1,4 +1,4 @@
-"""What inference_node says of itself on /diagnostics: level, one sentence, and the numbers."""
+"""Status of inference_node on /diagnostics: level, message and values."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ class Report:
     """
     The state of an inference_node at one moment.
 
-    :param latency: stamp of the sensor data to publication.
-    :param preprocess: from the message to the model's input.
-    :param run: of the model.
-    :param since_frame: time since the last frame came or the node was activated, s.
-    :param input_timeout: `since_frame` beyond which to warn, s; 0: never.
-    :param unit: what is published for each frame.
-    :param trouble: what was left out of it since the last report, and why; '': nothing.
-    :param output: numbers of what is published.
-    :param rate_max: limit of our own, Hz; 0: none.
-    :param flow_rate: limit that consensus_node asks for, Hz; 0: none.
-    :param last_error: what was wrong with the last frame that could not be used.
+    :param latency: time from the sensor stamp to publication.
+    :param preprocess: time to convert a message to the model input.
+    :param run: run time of the model.
+    :param since_frame: seconds since the last frame or since activation.
+    :param input_timeout: warning threshold for `since_frame`, in seconds; 0 disables it.
+    :param unit: name of the output published per frame.
+    :param trouble: output omitted since the last report, with the reason; '' if none.
+    :param output: statistics of the published output.
+    :param rate_max: the node's own rate limit in Hz; 0 disables it.
+    :param flow_rate: rate limit requested by consensus_node in Hz; 0 means no limit.
+    :param last_error: error of the last unusable frame.
     """
 
     info: ModelInfo
@@ -51,10 +51,10 @@ class Report:
 
 class Diagnostics:
     """
-    Turns reports into statuses; remembers the last one, as levels speak of what happened since.
+    Converts reports to statuses, whose level covers the time since the last report.
 
     :param node: name of the node with its namespace, without the leading slash.
-    :param work: what it does.
+    :param work: description of the node's task.
     """
 
     def __init__(self, node: str, robot: str, work: str) -> None:
@@ -63,7 +63,7 @@ class Diagnostics:
         self._before = Counters()
 
     def status(self, report: Report) -> DiagnosticStatus:
-        """Return the level and the sentence; `numbers` has the values that go with them."""
+        """Return the status level and message; `numbers` returns its values."""
         now = report.counters
         new = {
             field.name: getattr(now, field.name) - getattr(self._before, field.name)
@@ -83,9 +83,9 @@ def numbers(report: Report) -> list[KeyValue]:
 
 def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
     """
-    Find the level and the sentence that matter most.
+    Return the most important level and its message.
 
-    :param new: by how much each counter grew since the last report.
+    :param new: increase of each counter since the last report.
     """
     unusable = new['malformed'] + new['failed'] + new['non_finite'] + new['invalid']
     if unusable and not new['published']:
@@ -104,7 +104,7 @@ def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
             DiagnosticStatus.STALE,
             f'no frame on {report.topic} for {report.since_frame:.0f} s',
         )
-    # A fallback lasts, so other trouble must not hide it.
+    # A fallback is permanent, so other warnings must not hide it.
     warnings = [report.trouble, report.info.fallback, *report.info.warnings]
     if any(warnings):
         return DiagnosticStatus.WARN, '; '.join(filter(None, warnings))

@@ -1,9 +1,9 @@
 """
 inference_node: turns the data of one sensor into beliefs or detections, with any ONNX model.
 
-The subscription's callback only leaves the message in a mailbox. A thread of its own takes the
-newest one, runs the model, and publishes from there: inference never holds up the executor, and
-onnxruntime releases the interpreter while it computes.
+The subscription callback only puts the message in a mailbox. A worker thread takes the newest one,
+runs the model and publishes the result. Inference never blocks the executor, and onnxruntime
+releases the GIL while it computes.
 """
 
 from __future__ import annotations
@@ -54,22 +54,21 @@ if TYPE_CHECKING:
     from swarm_consensus.nodes.place_topics import PlaceTopics
 
 DIAGNOSTICS_PERIOD = 1.0  # s
-WARNING_PERIOD = 5.0  # s, between two log lines of trouble
-REMINDER_PERIOD = 300.0  # s, where they are the same
+WARNING_PERIOD = 5.0  # seconds between two logged warnings
+REMINDER_PERIOD = 300.0  # seconds between two identical warnings
 DIAGNOSTICS_DEPTH = 10
 
 
 class InferenceNode(ManagedNode):
     """
-    The lifecycle node; docs/interfaces.md has its topics, docs/parameters.md its parameters.
+    The lifecycle node; see docs/interfaces.md (topics) and docs/parameters.md.
 
-    :param arguments: as for rclpy's node.
+    :param arguments: passed to the rclpy node.
     """
 
     def __init__(self, **arguments: Any) -> None:
         super().__init__('inference_node', **arguments)
-        # Read once for each frame, and replaced by one assignment: a frame is taken all the way by
-        # one model, whatever comes meanwhile.
+        # Read once per frame and replaced atomically, so a single model processes each frame.
         self._loaded: Loaded | None = None
         self._adoption: ModelAdoption | None = None
         self._service: Any = None
@@ -82,7 +81,7 @@ class InferenceNode(ManagedNode):
         self._status_publisher: Any = None
         self._timer: Any = None
         self._watch: AddressWatch | None = None
-        # Beliefs count on when the node is configured again.
+        # Belief numbering continues when the node is reconfigured.
         self._numbers = itertools.count(1)
         self._settings = NodeParameters(
             self, changed=self._tune, frozen=lambda: self._loaded is not None
@@ -116,7 +115,7 @@ class InferenceNode(ManagedNode):
         self._counters = Counters()
         self._latency, self._preprocess, self._run = Window(), Window(), Window()
         self._last_error = ''
-        # Of the last diagnosis; and what was complained of last, and when.
+        # Level of the last diagnostic status; text and time of the last warning.
         self._level = DiagnosticStatus.OK
         self._complained, self._complained_at = '', 0.0
         self._worker = Worker(
@@ -137,7 +136,7 @@ class InferenceNode(ManagedNode):
         self._last_frame = time.monotonic()
         self._worker.start()
         self._timer.reset()
-        # consensus_node may have begun anew at the new address, where this node does not hear it.
+        # consensus_node may have restarted on the new address, where this node cannot reach it.
         self._watch = self.watch_addresses(
             lambda: not rate.has_consensus_node, 'no consensus_node is heard'
         )
@@ -148,7 +147,7 @@ class InferenceNode(ManagedNode):
             self._watch.close()
             self._watch = None
         self._timer.cancel()
-        # Ends after the run under way, so that nothing is published by an inactive node.
+        # Waits for the current run, so that an inactive node publishes nothing.
         self._worker.stop()
 
     def release(self) -> None:
@@ -183,7 +182,7 @@ class InferenceNode(ManagedNode):
         self._loaded = None
 
     def _make_output(self, model: Network) -> InferenceOutput:
-        # Each brings messages of its own, which take time to import.
+        # Imported lazily: each output has its own message types, which are slow to import.
         if self._detects:
             from swarm_consensus.inference.detection.detector import Detector
             from swarm_consensus.nodes.detection_output import DetectionOutput
@@ -223,7 +222,7 @@ class InferenceNode(ManagedNode):
             source.message_type,
             topic,
             self._receive,
-            # The newest counts; where a tracker sends one frame an object, the newest of each.
+            # Keep only the newest frame, or the newest per object if a tracker sends one for each.
             depth=values['subjects_max'] if self._by_frame else 1,
             reliability=values['reliability'],
             settings=self._settings,
@@ -241,7 +240,7 @@ class InferenceNode(ManagedNode):
             self._following = ModelFollowing(
                 self, group, self._robot, values['exchange'], self._adoption, self._model_hash
             )
-        # On the machine's clock: a simulation that stands still is worth a diagnosis too.
+        # Use the steady clock so that diagnostics continue while a simulation is paused.
         self._timer = self.create_timer(
             DIAGNOSTICS_PERIOD,
             self._publish_diagnostics,
@@ -292,7 +291,7 @@ class InferenceNode(ManagedNode):
         self._counters.lost += event.total_count_change
 
     def _tune(self, changed: Mapping[str, Value]) -> None:
-        """Take over values that may change while the node is active."""
+        """Apply parameters that may change while the node is active."""
         if self._output is None or self._rate is None:
             return
         values: Mapping[str, Any] = self._settings.values
@@ -338,7 +337,7 @@ class InferenceNode(ManagedNode):
         self._say_blind(status)
 
     def _say_blind(self, status: DiagnosticStatus) -> None:
-        """Tell people once that no frames come, and when what kept beliefs from coming is over."""
+        """Log once when frames stop arriving, and again when inference recovers."""
         assert self._subscription is not None
         if status.level == DiagnosticStatus.STALE != self._level:
             self.get_logger().warning(f'{status.message}: is there a camera that publishes it?')
@@ -370,10 +369,10 @@ class InferenceNode(ManagedNode):
     def _model_hash(self) -> str:
         return '' if self._loaded is None else self._loaded.model.info.sha256
 
-    # -- in the thread of the adoption ------------------------------------------------------------
+    # -- in the adoption thread --------------------------------------------------------------------
 
     def _swap(self, model: Network) -> None:
-        """Have the next frame run by another model; the one under way ends with its own."""
+        """Switch models from the next frame on; the current frame keeps the old one."""
         self._loaded = Loaded(model, sensor_for(model))
         self.get_logger().info(
             f'from the next frame on model {model.info.sha256[:12]} for {self._subject!r}, '
@@ -383,7 +382,7 @@ class InferenceNode(ManagedNode):
     # -- in the worker's thread -------------------------------------------------------------------
 
     def process(self, arrival: Arrival) -> None:
-        """Take one frame all the way: model input, run, publication."""
+        """Process one frame: fill the model input, run the model and publish."""
         loaded = self._loaded
         assert loaded is not None and self._output is not None
         self._output.prepare(arrival)
@@ -426,7 +425,7 @@ class InferenceNode(ManagedNode):
             self.get_logger().warning(message)
 
     def _worker_failed(self, error: Exception) -> None:
-        """Raise what nobody expected where it ends the process, traceback and all."""
+        """Re-raise an unexpected error in the executor, so the process exits with a traceback."""
 
         def fail() -> None:
             raise error

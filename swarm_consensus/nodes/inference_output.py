@@ -1,4 +1,4 @@
-"""What inference_node makes of the answers of its model: beliefs or detections."""
+"""Outputs of inference_node: model results as beliefs or detections."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Arrival:
     """
-    A message on its way to the model.
+    A sensor message queued for the model.
 
-    :param stamp: when the sensor took the data; that of arrival where the message has none.
+    :param stamp: capture time, or arrival time if the message has no stamp.
     """
 
     message: Any
@@ -29,7 +29,7 @@ class Arrival:
 
 @value
 class Loaded:
-    """A model and what fills its input, which change together."""
+    """A model and its input adapter, which are replaced together."""
 
     model: Network
     sensor: Sensor
@@ -37,33 +37,33 @@ class Loaded:
 
 class InferenceOutput(Protocol):
     """
-    Publishes the answers of one kind of models.
+    Publishes the results of one kind of model.
 
-    :ivar unit: what is published for each frame, as diagnostics count it.
+    :ivar unit: name of the per-frame output, as counted in diagnostics.
     """
 
     unit: str
 
     def prepare(self, arrival: Arrival) -> None:
-        """Note that the model starts on this frame; called in the thread that runs it."""
+        """Signal that the model starts on this frame; called in the worker thread."""
 
     def publish(self, arrival: Arrival, loaded: Loaded, answer: Any) -> float:
         """
-        Publish what a model answered; called in the thread that runs it.
+        Publish a model result; called in the worker thread.
 
-        :returns: how old the data of the sensor was then, s.
-        :raises NonFiniteOutputError: the answer has no numbers.
-        :raises InvalidOutputError: the answer is not of the declared kind.
+        :returns: age of the sensor data at publication, in seconds.
+        :raises NonFiniteOutputError: the result contains NaN or infinity.
+        :raises InvalidOutputError: the result is not of the declared kind.
         """
 
     def tune(self, values: Mapping[str, Any]) -> None:
-        """Take over parameters that may change while the node is active."""
+        """Apply parameters that may change while the node is active."""
 
     def values(self) -> dict[str, str]:
-        """Return what diagnostics tell of it."""
+        """Return the diagnostic values of this output."""
 
     def trouble(self) -> str:
-        """Return what was left out of published answers since the last call, and why."""
+        """Describe any results omitted since the last call, with the reason."""
 
     def destroy(self) -> None:
         """Destroy the publishers."""

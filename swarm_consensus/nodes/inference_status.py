@@ -1,8 +1,8 @@
 """
-How inference_node tells the consensus_node of its robot why it publishes no beliefs.
+Status by which inference_node reports to consensus_node why it publishes no beliefs.
 
-Apart from the diagnostics, which it would have to take from all robots; and without what imports a
-model.
+It is separate from /diagnostics, which consensus_node would receive from all robots. This module
+imports no model code.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ BLIND = (DiagnosticStatus.ERROR, DiagnosticStatus.STALE)
 
 
 def inference_status(diagnosis: DiagnosticStatus, subject: str) -> DiagnosticStatus:
-    """Return the message about a diagnosis; its name is the subject."""
+    """Return the status message for a diagnosis, with the subject as its name."""
     return DiagnosticStatus(
         level=diagnosis.level,
         name=subject,
@@ -26,5 +26,5 @@ def inference_status(diagnosis: DiagnosticStatus, subject: str) -> DiagnosticSta
 
 
 def update_from_message(status: DiagnosticStatus) -> InferenceUpdate:
-    """Return the update in a message of inference_node."""
+    """Convert a status message from inference_node to an update."""
     return InferenceUpdate(status.name, status.message if status.level in BLIND else '')

@@ -1,8 +1,8 @@
 """
-The topic `key_events`: every change of the key-value store, in the order of the log.
+The `key_events` topic: every change to the key-value store, in log order.
 
-Messages are made only while there is a subscriber. Under load every robot applies thousands of
-changes a second, and making and publishing messages for nobody took a third of its CPU.
+Messages are created only while there is a subscriber. Under load each robot applies thousands of
+changes per second, and publishing them all takes a third of its CPU.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from swarm_consensus.protocols.keyvalue import Event
 
 class KeyEvents:
     """
-    The publisher of the changes.
+    Publisher of key-value changes.
 
-    Without a subscriber the newest changes wait here, as many as the topic keeps for late ones.
-    `publish` is for the runtime's thread; the executor's notices that a subscriber has come.
+    Without a subscriber, the newest changes are buffered up to the history depth. `publish` runs in
+    the runtime thread; the executor thread detects new subscribers.
 
-    :param depth: of the history of the topic.
+    :param depth: history depth of the topic.
     """
 
     def __init__(self, node: ManagedNode, depth: int) -> None:
@@ -38,7 +38,7 @@ class KeyEvents:
         self._lock = threading.Lock()
         self._sequence = 0
         self._has_subscriber = False
-        # Sequence number, ROS time in ns, and the change, or the index behind what is missing.
+        # Sequence number, ROS time in ns, and the event or the first index after a gap.
         self._waiting: deque[tuple[int, int, Event | int]] = deque(maxlen=depth)
         self._publisher = node.create_lifecycle_publisher(
             KeyEvent,
@@ -57,16 +57,16 @@ class KeyEvents:
         self._node.destroy_publisher(self._publisher)
 
     def begin(self) -> None:
-        """Count from 1 again: all changes are published anew."""
+        """Restart the sequence at 1, because all changes will be republished."""
         with self._lock:
             self._sequence = 0
             self._waiting.clear()
 
     def publish(self, events: Collection[Event | int]) -> None:
         """
-        Publish changes, or keep them for the first subscriber.
+        Publish changes, or buffer them for the first subscriber.
 
-        :param events: an index stands for the changes before it, which the log has no more.
+        :param events: changes; an index means that the changes before it were compacted.
         """
         now_ns = self._node.get_clock().now().nanoseconds
         with self._lock:

@@ -1,4 +1,4 @@
-"""Turns the messages of the key-value store into the values of its protocol, and back."""
+"""Conversions between key-value ROS messages and protocol values."""
 
 from __future__ import annotations
 
@@ -37,9 +37,9 @@ from swarm_consensus.srv import Transaction as TransactionService
 
 def operation_from_request(request: KeyValueService.Request) -> Operation:
     """
-    Return what a request of the `KeyValue` service asks for.
+    Convert a `KeyValue` service request to an operation.
 
-    :raises ValueError: it asks for nothing that can be; the text says what is wrong.
+    :raises ValueError: the request is invalid.
     """
     kind = request.operation
     lease = request.lease
@@ -65,9 +65,9 @@ def operation_from_request(request: KeyValueService.Request) -> Operation:
 
 def transaction_from_request(request: TransactionService.Request) -> Transaction:
     """
-    Return what a request of the `Transaction` service asks for.
+    Convert a `Transaction` service request to a transaction.
 
-    :raises ValueError: it asks for nothing that can be; the text says what is wrong.
+    :raises ValueError: the request is invalid.
     """
     operations: list[KeyOperation] = []
     for each in request.operations:
@@ -94,7 +94,7 @@ def transaction_from_request(request: TransactionService.Request) -> Transaction
 def fill_outcome(
     response: TransactionService.Response | KeyValueService.Response, answer: KeyValueResponse
 ) -> None:
-    """Write the status and the result of a request into the response of its service."""
+    """Write the status and result of a request into its service response."""
     response.status = int(answer.status)
     response.reason = answer.reason
     result = answer.result
@@ -117,9 +117,9 @@ def _expected_from_request(request: KeyValueService.Request | KeyOperationMessag
 
 def _ttl_ms(ttl_s: float) -> int:
     """
-    Return the ttl of a lease, rounded up: it lives at least as long as asked.
+    Return a lease TTL in ms, rounded up so that the lease never expires early.
 
-    :raises ValueError: it is no such time.
+    :raises ValueError: the TTL is out of range.
     """
     if not 0.0 < ttl_s <= TTL_MS_MAX / 1000:
         raise ValueError(
@@ -129,7 +129,7 @@ def _ttl_ms(ttl_s: float) -> int:
 
 
 def fill_key_value_response(response: KeyValueService.Response, answer: KeyValueResponse) -> None:
-    """Write what became of a change into the response of the `KeyValue` service."""
+    """Write the outcome of a change into the `KeyValue` service response."""
     fill_outcome(response, answer)
     if answer.result is not None:
         response.lease, response.ttl = answer.result.lease, answer.result.ttl_ms * 1e-3
@@ -137,9 +137,9 @@ def fill_key_value_response(response: KeyValueService.Response, answer: KeyValue
 
 def bounds_from_request(request: RangeService.Request) -> tuple[str, str]:
     """
-    Return which keys k a request of the `Range` service reads: `first` <= k < `last`.
+    Return the key bounds of a `Range` request: `first` <= key < `last`.
 
-    :returns: (first, last); '' as last: no end.
+    :returns: (first, last); an empty last means no upper bound.
     """
     key = request.key
     if key:
@@ -157,8 +157,8 @@ def fill_range_response(response: RangeService.Response, answer: RangeResponse) 
 
 
 def event_to_message(event: Event, sequence: int, stamp: Time) -> KeyEventMessage:
-    """Return the message that tells of a change of a key; the kinds have the same numbers."""
-    # Each change passes here, in the runtime's thread; `to_message` takes 70 % longer.
+    """Convert a key event to a message; both use the same kind numbers."""
+    # Hot path in the runtime thread; `to_message` takes 70 % longer.
     return KeyEventMessage(
         stamp=stamp,
         sequence=sequence,
@@ -171,7 +171,7 @@ def event_to_message(event: Event, sequence: int, stamp: Time) -> KeyEventMessag
 
 
 def compacted_to_message(from_index: int, sequence: int, stamp: Time) -> KeyEventMessage:
-    """Return the message that says that changes before `from_index` are missing."""
+    """Return the message reporting that changes before `from_index` were compacted."""
     return KeyEventMessage(
         stamp=stamp, sequence=sequence, kind=KeyEventMessage.COMPACTED, index=from_index
     )

@@ -2,7 +2,7 @@
 The key-value store in consensus_node: services `key_value`, `transaction` and `range`, topic
 `key_events`.
 
-For the topic the node watches all keys, as a user of the runtime, from its activation on.
+To feed the topic, the active node watches all keys as a client of the runtime.
 """
 
 from __future__ import annotations
@@ -31,18 +31,18 @@ from swarm_consensus.runtime.keyvalue_events import (
 )
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
-# The watch of the topic, the only one of the node; requests count from 1.
+# ID of the node's only watch, which feeds the topic; request IDs start at 1.
 WATCH = 0
-# From the beginning of the log.
+# Watch from the start of the log.
 FIRST_INDEX = 1
-# Changes that are acknowledged together: each acknowledgement costs the runtime a step.
+# Changes are acknowledged in batches, since each acknowledgement costs a runtime step.
 ACKNOWLEDGED_TOGETHER = UNTAKEN_MAX // 4
 
 WatchOutput = WatchBegun | WatchNotification | WatchEnded
 
 
 class KeyValueServices(NodePart):
-    """The part of the node for the key-value store."""
+    """Node part for the key-value store."""
 
     outputs: ClassVar[tuple[type, ...]] = (WatchBegun, WatchNotification, WatchEnded)
 
@@ -53,7 +53,7 @@ class KeyValueServices(NodePart):
         self._serve(Range, 'range', self._on_range)
         depth = context.values['key_events_depth']
         self._events = KeyEvents(self._node, depth) if depth else None
-        # Changes that are not acknowledged to the runtime yet.
+        # Number of changes not yet acknowledged to the runtime.
         self._unacknowledged = 0
 
     def destroy(self) -> None:
@@ -71,7 +71,7 @@ class KeyValueServices(NodePart):
         operation_of: Callable[[Any], Any],
         kind: Callable[[int, Any, str, int], KeyValueRequest | TransactionRequest],
     ) -> KeyValueResponse:
-        """Have the runtime do what a request of a service says; returns what came of it."""
+        """Submit a service request to the runtime and return its response."""
         try:
             operation = operation_of(request)
         except ValueError as error:
@@ -112,14 +112,14 @@ class KeyValueServices(NodePart):
     # -- topic ------------------------------------------------------------------------------------
 
     def begin(self, driver: Driver) -> None:
-        """Begin to publish changes."""
+        """Start publishing changes."""
         super().begin(driver)
         if self._events is not None:
             self._events.begin()
             self._watch(FIRST_INDEX, driver)
 
     def deliver(self, output: WatchOutput) -> None:
-        """Publish the changes that the watch has got."""
+        """Publish the changes that the watch received."""
         driver = self._driver
         if self._events is None or driver is None or isinstance(output, WatchBegun):
             return

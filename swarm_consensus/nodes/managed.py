@@ -1,9 +1,9 @@
 """
-The lifecycle node that every node here is made from.
+Lifecycle base class of all nodes in this package.
 
-Rules: create in configure, destroy in cleanup, silent when inactive. rclpy swallows what a
-transition raises; here a StartError becomes one log line that says what to change, and anything
-else is logged with its traceback.
+Nodes create entities in configure, destroy them in cleanup and publish nothing while inactive.
+rclpy swallows exceptions raised in a transition; this class logs a StartError as one actionable
+line, and any other exception with its traceback.
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ SUCCESS = TransitionCallbackReturn.SUCCESS
 FAILURE = TransitionCallbackReturn.FAILURE
 ERROR = TransitionCallbackReturn.ERROR
 
-# Exit code of a process that a restart would not help: something must be changed first.
+# Exit code for configuration errors, which a restart does not fix.
 EXIT_CONFIGURATION = 2
 _SWARM_STATUS = 'swarm_consensus/msg/SwarmStatus'
-# The seconds of a stamp have 32 bits. A day is left for the stamps that lie ahead of the clock.
+# Stamp seconds have 32 bits. One day is reserved for stamps in the future.
 CLOCK_S_MAX = 2**31 - 86_400
 
 
 class StartError(Exception):
     """
-    What keeps a node from starting, in words for people: what is wrong, what to change.
+    A startup error whose message explains the problem and how to fix it.
 
-    :param lasting: whether activating once more would meet it again. What is wrong at configure
-        always does: parameters do not change by themselves.
+    :param lasting: whether activating again would fail too. Configure errors always last, because
+        parameters do not change by themselves.
     """
 
     def __init__(self, text: str, *, lasting: bool = False) -> None:
@@ -50,21 +50,21 @@ class StartError(Exception):
 
 class ManagedNode(LifecycleNode):
     """
-    Lifecycle node whose work is in four methods without return values.
+    Lifecycle node with four transition hooks that return nothing.
 
     A subclass overrides `configure`, `activate`, `deactivate` and `release`. `release` undoes
-    `configure`; it is called on cleanup, on shutdown and after a configure that failed half-way,
-    so it must stand being called with only a part, or nothing, there. Set `autostart` in the
-    constructor. While the node is active, it reports peers whose type or QoS does not match.
+    `configure`. It runs on cleanup, on shutdown and after a failed configure, so it must tolerate
+    partial or no initialization. Set `autostart` in the constructor. While active, the node reports
+    peers whose type or QoS does not match.
 
-    :cvar restartable: its process may begin anew after a stall or a change of address.
+    :cvar restartable: whether the process may restart after a stall or an address change.
     """
 
     restartable: ClassVar[bool] = True
 
     def __init__(self, name: str, **arguments: Any) -> None:
         retry_writes()
-        # As DDS finds them a moment later.
+        # DDS reads the same addresses a moment later.
         self._addresses = host_addresses()
         super().__init__(name, **arguments)
         self.autostart = True
@@ -74,16 +74,16 @@ class ManagedNode(LifecycleNode):
         self._topic_mismatches: TopicMismatches | None = None
         self._address_watch: AddressWatch | None = None
         self.exit_code = 0
-        # Whether its process is to begin anew when it has ended.
+        # Whether to restart the process after shutdown.
         self.anew = False
         self._finished: Callable[[], object] = lambda: None
         self._finalized: Callable[[], object] = lambda: None
 
     def create_service(self, *arguments: Any, **options: Any) -> Any:
         """
-        Create a service that takes bursts of requests.
+        Create a service that can handle bursts of requests.
 
-        A callback that is a coroutine function is parked while it waits.
+        A coroutine callback is parked while it waits.
         """
         options.setdefault('qos_profile', REQUESTS)
         service = super().create_service(*arguments, **options)
@@ -100,7 +100,7 @@ class ManagedNode(LifecycleNode):
         return super().create_subscription(msg_type, topic, callback, *arguments, **options)
 
     def _take_clock(self, topic: str, take: Callable[[Clock], object], message: Clock) -> None:
-        """Drop a time that rclpy cannot represent; it would raise an exception."""
+        """Drop clock times that rclpy cannot represent and would raise on."""
         seconds = message.clock.sec
         if 0 <= seconds <= CLOCK_S_MAX:
             take(message)
@@ -110,31 +110,31 @@ class ManagedNode(LifecycleNode):
             )
 
     async def refusal(self) -> str:
-        """Return why this node takes no goals now; '' where it does."""
+        """Return why this node currently rejects goals, or '' if it accepts them."""
         return ''
 
     def configure(self) -> None:
-        """Check everything and create entities; raise StartError if it cannot be."""
+        """Validate the configuration and create entities; raise StartError on failure."""
 
     def activate(self) -> None:
-        """Begin to work; publishers are enabled already."""
+        """Start working; publishers are already enabled."""
 
     def leave(self) -> Callable[[], bool]:
         """
-        Begin to finish what this node owes to others, before it ends; its callbacks still run.
+        Start finishing outstanding work before shutdown, while callbacks still run.
 
-        :returns: whether that is done, or will not be any more; to be asked again and again.
+        :returns: a function to poll; it returns True once the work is done or abandoned.
         """
         return lambda: True
 
     def deactivate(self) -> None:
-        """Fall silent; publishers are disabled afterwards."""
+        """Stop working; publishers are disabled afterwards."""
 
     def release(self) -> None:
-        """Destroy what configure made, however much of it there is."""
+        """Destroy the entities that `configure` created, even if it failed partway."""
 
     def start(self) -> None:
-        """Go to active, as `autostart` asks; raise StartError with the reason if that fails."""
+        """Configure and activate the node for `autostart`; raise StartError on failure."""
         configured = self.trigger_configure()
         if configured != SUCCESS:
             self.exit_code = EXIT_CONFIGURATION if configured == FAILURE else 1
@@ -144,38 +144,38 @@ class ManagedNode(LifecycleNode):
             raise StartError(self.failure)
 
     def give_up(self, reason: str) -> None:
-        """End for a reason that a restart does not cure; the process leaves with code 2."""
+        """Shut down with exit code 2 after an error that a restart does not fix."""
         self.failure = reason
         self.exit_code = EXIT_CONFIGURATION
         self.get_logger().fatal(reason)
         self.end()
 
     def start_anew(self, reason: str) -> None:
-        """End, and have the process begin anew, as it was called."""
+        """Shut down and restart the process with the same arguments."""
         self.anew = True
         self.get_logger().warning(reason)
         self.end()
 
     def end(self) -> None:
-        """Go to finalized from wherever the node is; harmless if it is there already."""
+        """Shut down from any state; do nothing if already finalized."""
         try:
             self.trigger_shutdown()
         except rclpy_implementation.RCLError:
-            # rclpy's way to say that it is finalized already.
+            # rclpy raises this if the node is already finalized.
             self.get_logger().debug('already shut down')
 
     def watch_addresses(self, is_alone: Callable[[], bool], missed: str) -> AddressWatch | None:
         """
-        Begin anew where this host comes to addresses that DDS does not know (see `AddressWatch`).
+        Restart if the host gets addresses that DDS does not know (see `AddressWatch`).
 
-        :returns: to be closed; None where DDS is to stay on this host.
+        :returns: the watch, which the caller must close; None if DDS is limited to this host.
         """
         if not reaches_out():
             return None
         return AddressWatch(self, self._addresses, is_alone, missed)
 
     def stalled(self, seconds: float) -> None:
-        """Begin anew, or ask for it, after this process has stood still (see `StallWatch`)."""
+        """Restart, or ask the operator to, after the process stalled (see `StallWatch`)."""
         self.restart_or_ask(
             f'this process stood still for {seconds:.0f} s, and DDS may have lost other nodes'
         )
@@ -188,11 +188,11 @@ class ManagedNode(LifecycleNode):
             self.get_logger().error(f'{reason}: restart this node if they do not hear each other')
 
     def when_finished(self, callback: Callable[[], object]) -> None:
-        """Have `callback` called in a shutdown, once only entities are left to destroy."""
+        """Register a callback that runs during shutdown, before entities are destroyed."""
         self._finished = callback
 
     def when_finalized(self, callback: Callable[[], object]) -> None:
-        """Have `callback` called when the node has been shut down by a lifecycle service."""
+        """Register a callback that runs after a lifecycle service shuts the node down."""
         self._finalized = callback
 
     def on_configure(self, state: LifecycleState) -> TransitionCallbackReturn:
@@ -204,7 +204,7 @@ class ManagedNode(LifecycleNode):
         return result
 
     def on_activate(self, state: LifecycleState) -> TransitionCallbackReturn:
-        # The publishers first, so that what `activate` publishes is not lost.
+        # Enable the publishers first, so that messages from `activate` are not lost.
         result = super().on_activate(state)
         if result == SUCCESS:
             result = self._attempt(self.activate)
@@ -215,7 +215,7 @@ class ManagedNode(LifecycleNode):
 
     def on_deactivate(self, state: LifecycleState) -> TransitionCallbackReturn:
         result = self._attempt(self.deactivate)
-        # After a failure rclpy stays active, after an error it does not.
+        # rclpy keeps the node active after FAILURE, but not after ERROR.
         self._set_active(result == FAILURE)
         return result if result != SUCCESS else super().on_deactivate(state)
 
@@ -234,7 +234,7 @@ class ManagedNode(LifecycleNode):
         return result
 
     def on_error(self, state: LifecycleState) -> TransitionCallbackReturn:
-        # Back to unconfigured if all could be released, else finalized.
+        # The node becomes unconfigured if `release` succeeds, otherwise finalized.
         return self._attempt(self.release)
 
     def _set_active(self, active: bool) -> None:
@@ -256,7 +256,7 @@ class ManagedNode(LifecycleNode):
         if self._addresses <= host_addresses():
             return False
         prefix = self.get_namespace().rstrip('/') + '/'
-        # By type, because nodes and topics can be renamed.
+        # Match by type, because nodes and topics can be renamed.
         return not any(
             f'{publisher.node_namespace}/'.startswith(prefix)
             for topic, types in self.get_topic_names_and_types()

@@ -1,9 +1,9 @@
 """
-A subscription that waits for its publisher, and hears it whatever its QoS is.
+A subscription that waits for its publisher and adapts to its QoS.
 
-Drivers publish pictures reliably or with best effort, and localizations their pose latched or not.
-A subscription that asks for more than is offered hears nothing; one that asks for less may lose
-large pictures, or what was said before it came. A driver may also come back with another QoS.
+Camera drivers may be reliable or best effort, and poses may or may not be latched. A subscription
+that requests more than is offered receives nothing; one that requests less may lose large images or
+earlier messages. A driver may also restart with a different QoS.
 """
 
 from __future__ import annotations
@@ -22,19 +22,19 @@ from swarm_consensus.perception.errors import PerceptionError, Problems
 
 
 def type_name(kind: type) -> str:
-    """Return how the graph calls a type of messages."""
+    """Return the name of a message type in the ROS graph."""
     return f'{kind.__module__.partition(".")[0]}/msg/{kind.__name__}'
 
 
 class MatchedSubscription:
     """
-    Subscribes as soon as `look_for_publisher` finds one, and again where the QoS has changed.
+    Subscribes once `look_for_publisher` finds a publisher, and again if its QoS changes.
 
-    :param kinds: types of messages that will do.
-    :param take: called with the type, and the bytes of each message.
-    :param problems: is told of a publisher of another type.
-    :ivar name: of the topic, resolved.
-    :ivar is_silent: whether no message has come yet.
+    :param kinds: accepted message types.
+    :param take: callback for the type and bytes of each message.
+    :param problems: collects errors about publishers of the wrong type.
+    :ivar name: resolved topic name.
+    :ivar is_silent: True until the first message arrives.
     """
 
     def __init__(
@@ -62,7 +62,7 @@ class MatchedSubscription:
         self.look_for_publisher()
 
     def look_for_publisher(self) -> None:
-        """Subscribe as those who publish now want it; to be called from time to time."""
+        """Subscribe to match the current publishers; call this periodically."""
         # The query remaps the name.
         found = self._node.get_publishers_info_by_topic(self._topic)
         fitting = [each for each in found if each.topic_type in self._kinds]
@@ -74,7 +74,7 @@ class MatchedSubscription:
                 )
                 self._problems.add(PerceptionError('bad_topic', text))
             return
-        # Where two types are published, the one that is heard stays.
+        # If two types are published, keep the one already subscribed to.
         fitting.sort(key=lambda each: self._terms is None or each.topic_type != self._terms[0])
         name = fitting[0].topic_type
         offered = [each.qos_profile for each in fitting if each.topic_type == name]
@@ -95,8 +95,8 @@ class MatchedSubscription:
                 raw=True,
             )
         except rclpy_implementation.RCLError as error:
-            # Fast DDS has one type for a topic, and EventsExecutor holds the subscription to the
-            # old one until its next turn. The next look tries again.
+            # Fast DDS allows one type per topic, and EventsExecutor holds the old subscription
+            # until its next iteration. The next poll retries.
             text = f'{self.name} cannot be taken as {name} yet: {error}'
             self._problems.add(PerceptionError('bad_topic', text))
             return

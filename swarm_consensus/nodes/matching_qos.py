@@ -1,4 +1,4 @@
-"""The QoS with which a subscription hears publishers that are there."""
+"""Subscription QoS that is compatible with the existing publishers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 
 
 def matching_qos(offered: Sequence[QoSProfile], depth: int) -> QoSProfile:
-    """Return the most that all of them offer."""
+    """Return the strongest QoS that all publishers offer."""
     reliable = all(each.reliability == ReliabilityPolicy.RELIABLE for each in offered)
     latched = all(each.durability == DurabilityPolicy.TRANSIENT_LOCAL for each in offered)
     return QoSProfile(

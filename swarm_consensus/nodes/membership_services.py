@@ -1,6 +1,6 @@
 """
-The members of the swarm in consensus_node: services `transfer_leadership` and `change_membership`,
-and the topic `member_events`.
+Swarm membership in consensus_node: services `transfer_leadership` and `change_membership`, topic
+`member_events`.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from swarm_consensus.runtime.membership_events import (
 )
 from swarm_consensus.srv import ChangeMembership, TransferLeadership
 
-# What happened to robots last, for subscribers that come late.
+# Number of member events kept for late subscribers.
 EVENTS_DEPTH = 100
 
 
 class MembershipServices(NodePart):
-    """The part of the node for the members of the swarm."""
+    """Node part for swarm membership."""
 
     outputs: ClassVar[tuple[type, ...]] = (MemberChanged,)
 
@@ -47,9 +47,9 @@ class MembershipServices(NodePart):
         self._serve(ChangeMembership, 'change_membership', self._on_change)
 
     def deliver(self, output: MemberChanged) -> None:
-        """Publish what happened to a robot."""
+        """Publish a member event."""
         stamp = self._node.get_clock().now().to_msg()
-        # The kinds of events have the same numbers.
+        # The message and the protocol use the same event numbers.
         self._events.publish(to_message(MemberEvent(), output, stamp=stamp, event=output.news))
 
     async def _on_transfer(

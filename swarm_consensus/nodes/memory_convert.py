@@ -1,4 +1,4 @@
-"""Questions to the memories of robots, and the answers, from ROS and to ROS."""
+"""Conversions between ROS messages and recall queries and results."""
 
 from __future__ import annotations
 
@@ -39,9 +39,9 @@ JPEG = b'\xff\xd8\xff'
 
 def memory_from_request(request: Remember.Request, now_ns: int) -> Memory:
     """
-    Return what is to be remembered.
+    Convert a `Remember` request to a memory.
 
-    :raises ValueError: something of it cannot be; says what.
+    :raises ValueError: a field is invalid.
     """
     if not request.text.strip():
         raise ValueError('text is empty; say what is to be remembered')
@@ -81,9 +81,9 @@ def _picture(data: bytes) -> bytes:
 
 def question_from_request(request: Recall.Request) -> Question:
     """
-    Return the question.
+    Convert a `Recall` request to a question.
 
-    :raises ValueError: it makes no sense; says why.
+    :raises ValueError: the request is invalid.
     """
     _require_short(text=request.text)
     _require_short(NAME_MAX, about=request.about, near=request.near, **_named(request.kinds))
@@ -149,7 +149,7 @@ def _place(place: Any) -> tuple[float, ...]:
 
 
 def fill_recall_response(response: Recall.Response, answer: RecallResponse) -> None:
-    """Fill in what the robots remember."""
+    """Write the recalled memories into the service response."""
     response.status, response.reason = int(answer.status), answer.reason
     findings, coverage = answer.findings, answer.coverage
     response.memories = [_to_message(each) for each in findings.memories]

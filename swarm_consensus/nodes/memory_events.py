@@ -1,4 +1,4 @@
-"""From what the node publishes to memories: decisions, tasks and missions that have ended."""
+"""Memories created from published decisions and finished tasks and missions."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ _MISSIONS = {
 
 
 class Decisions:
-    """Remembers what was decided, and fused decisions where they change."""
+    """Converts decisions to memories; fused decisions only when they change."""
 
     def __init__(self) -> None:
         self._fused: dict[str, str] = {}
 
     def __call__(self, message: Decision, time_ns: int) -> Memory | None:
-        """Return what is worth remembering; None: nothing is."""
+        """Return the memory for a decision, or None if it is not worth storing."""
         if message.status != Status.DECIDED:
             return None
         subject, choice = message.subject, message.choice
@@ -38,7 +38,7 @@ class Decisions:
             if self._fused.get(subject) == choice:
                 return None
             self._fused[subject] = choice
-            # Each robot comes to it in its own time.
+            # No shared event ID: each robot reaches a fused decision at a different time.
             event = ''
         confidence = min(1.0, max(0.0, message.confidence))
         text = f'{_words(subject)}: {_words(choice)}'
@@ -46,7 +46,7 @@ class Decisions:
 
 
 def ended_task(message: TaskState, time_ns: int) -> Memory | None:
-    """Return a task that has ended; None: it has not."""
+    """Return the memory for a finished task, or None if it is unfinished."""
     how = _TASKS.get(message.status)
     if how is None:
         return None
@@ -57,7 +57,7 @@ def ended_task(message: TaskState, time_ns: int) -> Memory | None:
 
 
 def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
-    """Return a mission that has ended; None: it has not."""
+    """Return the memory for a finished mission, or None if it is unfinished."""
     how = _MISSIONS.get(message.status)
     if how is None:
         return None
@@ -68,7 +68,7 @@ def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
 
 
 def makers() -> Mapping[str, Callable[[Any, int], Memory | None]]:
-    """Return what makes a memory of a message, by topic."""
+    """Return the message-to-memory converters, keyed by topic."""
     return {'decision': Decisions(), 'task_events': ended_task, 'mission_events': ended_mission}
 
 

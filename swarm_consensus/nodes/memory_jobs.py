@@ -1,4 +1,4 @@
-"""What the runtime wants of the memories of a robot, carried out on its store."""
+"""Execution of the runtime's memory jobs on the robot's store."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ def carry_out(
     job: MemoryJob, store: MemoryStore, now_ns: int, analyzer: Analyzer = UNICODE
 ) -> JobResult:
     """
-    Return what goes back into the runtime.
+    Run a job and return its result for the runtime.
 
-    :raises MemoryStoreError: the disk fails.
+    :raises MemoryStoreError: disk access failed.
     """
     if isinstance(job, MemorySearch):
         found = store.search(job.query, job.asker, now_ns, analyzer)
@@ -36,7 +36,7 @@ def carry_out(
 
 
 def failure(job: MemoryJob) -> JobResult:
-    """Return what goes back where the memories cannot be read; the robot then counts as silent."""
+    """Return a job's result for an unreadable store; the robot then counts as silent."""
     if isinstance(job, MemorySearch):
         return MemorySearched(job.asker, RecallReply(job.number, False, (), failed=True))
     if isinstance(job, MemoryFetch):

@@ -1,6 +1,5 @@
 """
-What a robot remembers, in consensus_node: services `remember` and `recall`, and what it remembers
-by itself.
+Recall in consensus_node: services `remember` and `recall`, and automatic memories.
 """
 
 from __future__ import annotations
@@ -43,12 +42,12 @@ from swarm_consensus.runtime.recall_events import (
 from swarm_consensus.srv import Recall, Remember
 
 TIMEOUT_DEFAULT_NS = 2_000_000_000
-# So long a note waits for robots that have a sketch without it.
+# Maximum time that `remember` waits for peers to receive the updated sketch.
 SYNC_NS = 1_000_000_000
 
 
 class MemoryServices(NodePart):
-    """The part of the node for memories; made ahead of those whose topics it listens to."""
+    """Node part for recall; created before the parts whose topics it taps."""
 
     outputs: ClassVar[tuple[type, ...]] = (MemorySearch, MemoryFetch, MemoryCheck)
 
@@ -75,7 +74,7 @@ class MemoryServices(NodePart):
     # -- lifecycle --------------------------------------------------------------------------------
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Open the memories, now that the folder is this robot's alone."""
+        """Open the memory store, now that this robot has locked the directory."""
         warn = self._node.get_logger().warning
         self._worker = MemoryWorker(
             folder, self._settings, warn, self._publish_sketch, self._failed
@@ -88,18 +87,18 @@ class MemoryServices(NodePart):
             driver.put(SketchUpdate(*change))
 
     def end(self) -> None:
-        """Write what waits, and end the thread."""
+        """Flush pending writes and stop the thread."""
         super().end()
         worker, self._worker = self._worker, None
         if worker is not None:
             worker.close()
 
-    # -- what it remembers by itself --------------------------------------------------------------
+    # -- automatic memories ------------------------------------------------------------------------
 
     def _note(self, make: Callable[[Any, int], Memory | None], _: type, message: Any) -> None:
         memory = make(message, time.time_ns())
         if memory is not None:
-            # Names and reasons may be longer than a memory can carry to other robots.
+            # Truncate names and reasons to the size that a memory can carry to other robots.
             text, about = memory.text[:TEXT_MAX], memory.about[:NAME_MAX]
             self._add(replace(memory, text=text, about=about, event=memory.event[-NAME_MAX:]))
 
@@ -111,7 +110,7 @@ class MemoryServices(NodePart):
     # -- from the runtime, in its thread ----------------------------------------------------------
 
     def deliver(self, output: MemoryJob) -> None:
-        """Look up what a robot asks."""
+        """Look up the memories that a robot requested."""
         worker, driver = self._worker, self._driver
         if worker is None or driver is None:
             return
@@ -142,7 +141,7 @@ class MemoryServices(NodePart):
         if isinstance(result, str):
             response.reason = result
         else:
-            # Whoever asks another robot next is to find it.
+            # Sync the sketch so that a subsequent query on another robot finds this memory.
             await self._ask(lambda key: SketchSyncRequest(key, SYNC_NS))
             response.status = int(Status.DECIDED)
         return response
@@ -177,5 +176,5 @@ def _rules(kind: str, values: Any) -> KindRules:
 
 
 def memory_services(context: PartContext) -> NodePart | None:
-    """Return the part for memories, where the robot has them."""
+    """Return the node part for recall, or None if it is disabled."""
     return MemoryServices(context) if context.values['memory'] else None

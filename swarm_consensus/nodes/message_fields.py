@@ -1,6 +1,6 @@
 """
-ROS messages and what their fields take: to and from JSON, for goals, results and feedback of any
-type, and checked before they are sent.
+Field validation and JSON conversion for ROS messages, such as goals, results and feedback of any
+type.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ _ELEMENT = re.compile(r'sequence<([\w/<>]+)(?:, \d+)?>|([\w/<>]+)\[\d+\]')
 
 def fill(message: Any, given: Mapping[str, Any]) -> None:
     """
-    Set fields of a message, those that are messages by the names of theirs.
+    Set message fields from a mapping; nested messages take nested mappings.
 
-    :raises ValueError: it has no such field, or the field takes no such value.
+    :raises ValueError: a field is unknown or its value is invalid.
     """
     kinds = message.get_fields_and_field_types()
-    # By default nothing is checked, and what a field cannot be ends the process when it is sent.
+    # By default fields are unchecked, and sending an invalid value aborts the process.
     message._check_fields = True
     for name, value in given.items():
         if name not in kinds:
@@ -39,12 +39,12 @@ def fill(message: Any, given: Mapping[str, Any]) -> None:
 
 def fit(message: Any) -> None:
     """
-    Look at every field of a message that was made without looking, as ROS does by default.
+    Validate every field of a message, which ROS does not do by default.
 
-    Whole numbers, and those of numpy, serve where floats are asked for.
+    Integers and numpy numbers are accepted for float fields.
 
-    :raises ValueError: a field does not take what it holds: it would go out as something else, or
-        end the process.
+    :raises ValueError: a field holds an invalid value that would be corrupted or abort the process
+        when sent.
     """
     message._check_fields = True
     for name, kind in message.get_fields_and_field_types().items():
@@ -60,7 +60,7 @@ def fit(message: Any) -> None:
 
 
 def plain(value: Any) -> Any:
-    """Return a message, or a field of one, as what JSON can hold; what is not finite is None."""
+    """Convert a message or field to JSON types; non-finite floats become None."""
     if hasattr(value, 'get_fields_and_field_types'):
         return {name: plain(getattr(value, name)) for name in value.get_fields_and_field_types()}
     if isinstance(value, float):
@@ -89,7 +89,7 @@ def _value(kind: str, value: Any) -> Any:
 
 
 def check_text(value: Any) -> None:
-    """Raise ValueError for a string that ROS would cut (NUL) or cannot serialize (surrogates)."""
+    """Raise ValueError for a string that ROS would truncate (NUL) or reject (surrogates)."""
     for part in value if isinstance(value, (list, tuple)) else (value,):
         if isinstance(part, str):
             if '\0' in part:
@@ -117,7 +117,7 @@ def _quoted(text: str) -> str:
 
 
 def _number(kind: str, value: Any) -> Any:
-    # Neither JSON nor people tell 1 from 1.0.
+    # Neither JSON nor users distinguish 1 from 1.0.
     if kind in _FLOATS and isinstance(value, Real) and not isinstance(value, bool):
         return float(value)
     return value

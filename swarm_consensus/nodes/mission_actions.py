@@ -1,11 +1,11 @@
 """
-Activities that are ROS actions: the input is the goal, the result is the result, feedback is a sign
-of life, and whoever asks the activity to end cancels the goal and waits for its end.
+Activities backed by ROS actions. The input becomes the goal, the action result is the activity
+result, and feedback counts as a heartbeat. Stopping the activity cancels the goal and waits for it
+to finish.
 
-Rules: an activity runs in a thread of its own, and what ends it is looked at there. Whatever became
-of a goal that was accepted is known from its server alone: where that is gone, or knows nothing of
-the goal any more, nobody knows how far it came, and that is what the log is told. Such a goal
-is still cancelled, as an orphan (`orphan_goals.py`).
+Each activity runs in its own thread, which also polls for cancellation. Only the action server
+knows the outcome of an accepted goal. If the server disappears or forgets the goal, the outcome is
+logged as unknown and the goal is still cancelled as an orphan (`orphan_goals.py`).
 """
 
 from __future__ import annotations
@@ -35,10 +35,10 @@ from swarm_consensus.runtime.goal_journal import GoalJournal
 
 # Timeout for a server to accept or reject a goal.
 ANSWER_S = 10.0
-# How long it may be away before nobody waits for it any more.
+# How long a server may be unreachable before it is considered gone.
 AWAY_S = 5.0
-# Its result is asked for again, less and less often: a server that was restarted says that it does
-# not know the goal.
+# The result request is repeated with backoff, so that a restarted server reports the goal as
+# unknown.
 RENEW_S = 5.0
 RENEW_LONGEST_S = 30.0
 _POLL_S = 0.05
@@ -46,7 +46,7 @@ _LOOK_S = 1.0
 
 
 class RosActions:
-    """The clients of the actions that activities call."""
+    """Action clients used by activities."""
 
     def __init__(self, node: ManagedNode, group: CallbackGroup) -> None:
         self._node = node
@@ -60,9 +60,9 @@ class RosActions:
         self, entry: str, name: str, found: str
     ) -> Callable[[ActivityContext, Any], object] | None:
         """
-        Return the activity of an entry that names a ROS action; None: it names none.
+        Return the activity for an entry that names a ROS action, otherwise None.
 
-        :raises RegistryError: the type is not there, or the activity has no name.
+        :raises RegistryError: the action type is not found, or the activity has no name.
         """
         if not found.startswith('action:'):
             return None
@@ -85,7 +85,7 @@ class RosActions:
 
     def open(self, directory: Path, put: Callable[[Input], object]) -> None:
         """
-        Load the goals that an earlier run has left behind, before any activity runs.
+        Load the goals left over from an earlier run, before any activity starts.
 
         :raises OSError: the directory cannot be used.
         """
@@ -94,7 +94,7 @@ class RosActions:
             journal = GoalJournal(Folder(directory), put)
             self._orphans = OrphanCanceller(self._node, dict(self._clients), journal)
         if not self._clients:
-            self._sweep()  # there is no timer
+            self._sweep()  # no timer exists to call it
 
     def cancel_all(self) -> None:
         """Cancel every goal, because the node deactivates or shuts down."""
@@ -111,7 +111,7 @@ class RosActions:
             self._orphans.sweep()
 
     def destroy(self) -> None:
-        """Destroy the clients; nobody waits for them any more."""
+        """Destroy the clients and abort all waits on them."""
         self._closed.set()
         if self._timer is not None:
             self._node.destroy_timer(self._timer)
@@ -125,9 +125,9 @@ class RosActions:
 
 class _Goal:
     """
-    A goal, from its sending to its end; all but what is marked runs in the thread of the activity.
+    One goal from sending to completion; runs in the activity thread unless noted.
 
-    :param closed: the client is there no more.
+    :param closed: set when the client is destroyed.
     """
 
     def __init__(
@@ -149,7 +149,7 @@ class _Goal:
         self._given_up = False
 
     def run(self, goal: Any, given: object) -> object:
-        """Carry it out."""
+        """Send the goal and return its result."""
         if given is not None:
             if not isinstance(given, Mapping):
                 raise MissionError('the input must be the fields of the goal, by name', 'BadGoal')
@@ -173,7 +173,7 @@ class _Goal:
         if response.status == GoalStatus.STATUS_SUCCEEDED:
             return plain(response.result)
         if response.status == GoalStatus.STATUS_CANCELED:
-            # Raises where it was this activity that was asked to end.
+            # Raises if this activity itself was asked to stop.
             self._context.wait(0)
             raise MissionError(f"the goal of '{self._topic}' was cancelled", 'Cancelled')
         if response.status == GoalStatus.STATUS_ABORTED:
@@ -191,7 +191,7 @@ class _Goal:
             if time.monotonic() > until:
                 raise MissionError(f"there is no server of the action '{self._topic}'", 'NoServer')
             self._context.wait(_POLL_S)
-        # A server that runs goals in parallel must not get this one beside its predecessor.
+        # Wait for the previous goal, so that a server does not run both in parallel.
         while self._topic in self._orphans.journal.orphans().values():
             if time.monotonic() > until:
                 raise MissionError(f"'{self._topic}' has not ended a cancelled goal", 'Busy')
@@ -199,9 +199,10 @@ class _Goal:
 
     def _send(self, goal: Any) -> Any:
         """
-        Send the goal and return its handle; None: the activity was cancelled before that.
+        Send the goal and return its handle, or None if the activity was cancelled first.
 
-        Once it is sent, its answer is awaited in any case: a cancel request could overtake it.
+        Once the goal is sent, always wait for the response: a cancel request could overtake the
+        goal.
         """
         sent: list[Any] = []
         done = threading.Event()
@@ -215,8 +216,8 @@ class _Goal:
             if self._context.cancelled or self._given_up:
                 done.set()
                 return
-            # In the thread of the executor: rclpy forgets an answer that comes before another
-            # thread that sends is through with it. What goes wrong is raised where it is awaited.
+            # Runs in the executor thread: rclpy drops a response that arrives while another thread
+            # is still sending. Errors are re-raised in the waiting thread.
             try:
                 future = self._client.send_goal_async(goal, self._told, goal_id(self._id))
             except Exception as error:  # noqa: BLE001
@@ -241,7 +242,7 @@ class _Goal:
         return sent[0].result()
 
     def _ended(self, handle: Any) -> Any:
-        """Return the response with the result; the goal is cancelled once that is asked for."""
+        """Wait for the result response, cancelling the goal if requested."""
         done = threading.Event()
         responses: list[Any] = []
 
@@ -279,12 +280,12 @@ class _Goal:
         return responses[0]
 
     def _told(self, message: Any) -> None:
-        """Take feedback; in the thread of the executor, where nothing may be raised."""
+        """Handle feedback; runs in the executor thread and must not raise."""
         details = plain(message.feedback)
         try:
             pack(details, 'the feedback')
         except ValueError:
-            # Too much to be kept; a sign of life it is all the same.
+            # The feedback is too large to store, but still counts as a heartbeat.
             details = None
         self._context.beat(details)
 

@@ -1,4 +1,4 @@
-"""The activities of missions as a robot carries them out: each in a thread of its own."""
+"""Execution of mission activities, each in its own thread."""
 
 from __future__ import annotations
 
@@ -26,8 +26,8 @@ class ActivityThreads:
     """
     The activities that run on this robot.
 
-    :param put: hands an input to the runtime.
-    :param robot: its name.
+    :param put: passes an input to the runtime.
+    :param robot: name of this robot.
     """
 
     def __init__(self, registry: Registry, put: Callable[[Input], object], robot: str = '') -> None:
@@ -39,7 +39,7 @@ class ActivityThreads:
         self._running: dict[ActivityKey, ActivityContext] = {}
 
     def deliver(self, output: ActivityJob | ActivityStop | StoppedNotification) -> None:
-        """Begin an activity, or ask one to end; in the thread of the runtime."""
+        """Start or stop an activity; called in the runtime thread."""
         if isinstance(output, StoppedNotification):
             self._stopped = output.stopped
             for each in tuple(self._running.values()):
@@ -51,17 +51,16 @@ class ActivityThreads:
                 running.stop(output.reason)
             return
         context = self._running[output.attempt] = ActivityContext(output, self._put, self._robot)
-        if self._closed:  # by another thread, just now
+        if self._closed:  # another thread has just called stop()
             return
         context.stopped = self._stopped
-        # A daemon: an activity that does not look at its context must not keep the robot from
-        # shutting down.
+        # Use a daemon thread so that an activity that ignores its context cannot block shutdown.
         threading.Thread(
             target=self._run, args=(output, context), name=output.name, daemon=True
         ).start()
 
     def stop(self) -> None:
-        """Ask all to end, and hear no more of them."""
+        """Ask all activities to stop and discard their results."""
         self._closed = True
         running, self._running = self._running, {}
         for context in tuple(running.values()):

@@ -1,4 +1,4 @@
-"""Missions between ROS messages and what the runtime takes and tells."""
+"""Conversions between ROS messages and the runtime's mission types."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from swarm_consensus.srv import ChangeMission, ListMissions
 
 def payload(text: str, what: str) -> bytes:
     """
-    Return JSON as missions take it; empty: null.
+    Validate JSON text and encode it as a mission payload; '' becomes null.
 
-    :raises ValueError: it is no JSON.
+    :raises ValueError: the text is not valid JSON.
     """
     if not text:
         return b'null'
@@ -36,9 +36,9 @@ def payload(text: str, what: str) -> bytes:
 
 def operation_from_request(request: ChangeMission.Request) -> UserOperation:
     """
-    Return what is asked for.
+    Convert a `ChangeMission` request to an operation.
 
-    :raises ValueError: no such operation, or no JSON.
+    :raises ValueError: the operation is unknown or the payload is not valid JSON.
     """
     if request.operation == request.BEGIN:
         return Begin(request.mission, request.name, payload(request.payload, 'the input'))
@@ -52,7 +52,7 @@ def operation_from_request(request: ChangeMission.Request) -> UserOperation:
 
 
 def fill_change_response(response: ChangeMission.Response, answer: MissionResponse) -> None:
-    """Write an answer into a response."""
+    """Copy the runtime's response into the `ChangeMission` response."""
     response.status = int(answer.status)
     response.reason = answer.reason
     if answer.result is not None:
@@ -71,7 +71,7 @@ def fill_list_response(
 
 
 def events_to_messages(history: Sequence[Recorded], first: int) -> list[MissionEvent]:
-    """Return events as messages; the first of them has the number `first`, from 1."""
+    """Convert events to messages, numbered from `first` (1-based)."""
     return [
         MissionEvent(
             number=number,
@@ -84,7 +84,7 @@ def events_to_messages(history: Sequence[Recorded], first: int) -> list[MissionE
 
 
 def state_to_message(view: MissionView) -> MissionState:
-    """Return how a mission stands as a message."""
+    """Convert a mission view to a `MissionState` message."""
     return to_message(
         MissionState(),
         view,

@@ -52,10 +52,10 @@ from swarm_consensus.runtime.mission_events import (
 from swarm_consensus.runtime.mission_requests import WATCHES_MAX
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
-# Key of the watch of all missions, which feeds the topic; those of goals count from 1.
+# Key of the watch on all missions, which feeds the topic; goal keys start at 1.
 EVENTS_KEY = 0
 EVENTS_DEPTH = 1000
-# A mission is asked to end again and again, each time for so long, until the log has it.
+# Timeout of each cancel request; the request is retried until it is committed.
 CANCEL_S = 5.0
 # How long a shutdown waits for action servers to confirm that their goals have ended.
 LEAVE_S = 2.0
@@ -65,7 +65,7 @@ _Output = ActivityJob | ActivityStop | StoppedNotification | MissionNotification
 
 
 class MissionServices(NodePart):
-    """The part of the node for missions."""
+    """Node part for missions."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(_Output)
 
@@ -81,7 +81,7 @@ class MissionServices(NodePart):
             self._actions.destroy()
             raise StartError(str(error)) from None
         if context.config.guest and (missions or activities):
-            # Whose a mission is, and how far it has come, is in the log.
+            # Mission ownership and progress are in the log, which a guest does not have.
             self._node.get_logger().info('a guest of the swarm runs no missions and no activities')
         self._robot = context.config.robot
         self._threads: ActivityThreads | None = None
@@ -90,7 +90,7 @@ class MissionServices(NodePart):
         self._serve(ChangeMission, 'change_mission', self._on_change)
         self._serve(QueryMission, 'query_mission', self._on_query)
         self._serve(ListMissions, 'list_missions', self._on_list)
-        # Told only while somebody listens: each step of each mission is a change.
+        # Publish only while there are subscribers, since every mission step is an event.
         self._listeners = 0
         self._events = self._advertise(
             MissionState,
@@ -130,24 +130,24 @@ class MissionServices(NodePart):
         self._actions.destroy()
 
     def begin(self, driver: Driver) -> None:
-        """Begin to carry out activities."""
+        """Start running activities."""
         super().begin(driver)
         self._threads = ActivityThreads(self._registry, driver.put, self._robot)
         if self._listeners:
             driver.put(MissionWatchRequest(EVENTS_KEY, ''))
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Return the code of the missions."""
+        """Return the registry of mission code."""
         assert self._driver is not None
         self._actions.open(folder / GOALS_DIRECTORY, self._driver.put)
         return {'missions': self._registry}
 
     def recorded_settings(self) -> dict[str, Any]:
-        """Return which code runs here."""
+        """Return a description of the registered mission code."""
         return code_of(self._registry)
 
     def leave(self, *, heard: bool) -> Callable[[], bool]:
-        """Cancel all goals; their servers would go on without this node."""
+        """Cancel all goals, which their servers would otherwise keep running."""
         self._end_activities()
         until = time.monotonic() + (LEAVE_S if heard else 0.0)
         return lambda: not self._actions.unconfirmed() or time.monotonic() >= until
@@ -159,7 +159,7 @@ class MissionServices(NodePart):
         self._actions.cancel_all()
 
     def end(self) -> None:
-        """End the activities, and leave the missions that are watched to others."""
+        """Stop the activities and leave the watched missions to other robots."""
         super().end()
         self._end_activities()
         for _, future in tuple(self._goals.values()):
@@ -169,7 +169,7 @@ class MissionServices(NodePart):
     # -- from the runtime (runtime thread) --------------------------------------------------------
 
     def deliver(self, output: _Output) -> None:
-        """Begin or end an activity, or say how a mission stands."""
+        """Start or stop an activity, or publish a mission's state."""
         if not isinstance(output, MissionNotification):
             threads = self._threads
             if threads is not None:
@@ -191,7 +191,7 @@ class MissionServices(NodePart):
             )
 
     def _advance(self, notification: MissionNotification) -> None:
-        """Give a goal feedback, or end its wait."""
+        """Publish feedback for a goal, or complete its future."""
         goal, future = self._goals.get(notification.key, (None, None))
         if goal is None or future is None:
             return
@@ -284,7 +284,7 @@ class MissionServices(NodePart):
                 return
 
     async def _is_running(self, mission: str) -> bool:
-        """Return whether this robot knows that a mission runs, so that the log need not say it."""
+        """Return whether a mission is known locally to be running, which saves a log write."""
         if not mission:
             return False
         found: MissionsResponse | None = await self._ask(
@@ -309,7 +309,7 @@ class MissionServices(NodePart):
             if answer.status is not Status.DECIDED and refused is not ResultStatus.EXISTS:
                 return _not_begun(goal, answer.status, answer.reason, refused)
         if goal.is_cancel_requested:
-            # Whoever asked may have been quicker than the begin.
+            # The cancel request may have arrived before the mission started.
             await self._cancel(goal)
         if len(self._goals) >= WATCHES_MAX:
             return _not_seen(goal, 'too many missions are watched at this robot; try again later')
@@ -348,14 +348,14 @@ class MissionServices(NodePart):
 def _not_begun(
     goal: ServerGoalHandle, status: Status, reason: str, result: ResultStatus | None = None
 ) -> RunMission.Result:
-    """Refuse a goal; what the log answered, such as FULL, is the `error` of the state."""
+    """Abort a goal that did not start; a result such as FULL becomes the state's `error`."""
     goal.abort()
     state = MissionState(reason=reason, error=result.name if result else '')
     return RunMission.Result(status=int(status), begun=False, state=state)
 
 
 def _not_seen(goal: ServerGoalHandle, reason: str) -> RunMission.Result:
-    """Leave a goal whose mission may go on, with nobody here who sees how it ends."""
+    """Abort a goal whose mission may continue but can no longer be watched here."""
     goal.abort()
     return RunMission.Result(
         status=int(Status.UNKNOWN), begun=True, state=MissionState(reason=reason)

@@ -1,8 +1,8 @@
 """
-How inference_node comes to other parameters: a thread that tries them beside the model in use.
+Adoption of new model parameters in inference_node, tested in a background thread.
 
-The frames never wait for it: the new model is built, warmed up and tried in this thread, and the
-node then takes it between two frames by one assignment.
+Frames never wait for it: this thread builds, warms up and tests the new model, then swaps it in
+atomically between two frames.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ WAITING_MAX = 4
 @value
 class Request:
     """
-    Parameters to be tried.
+    Request to test model parameters.
 
-    :param file: .npz that holds them.
-    :param parameters_hash: that they must have, hex; '': any.
-    :param trial_only: the model in use stays.
-    :param done: called in the thread with what came of it.
+    :param file: .npz file with the parameters.
+    :param parameters_hash: expected hash in hex; '' accepts any.
+    :param trial_only: test only, and keep the current model.
+    :param done: called in the adoption thread with the result.
     """
 
     file: str
@@ -42,13 +42,13 @@ class Request:
 @dataclass(slots=True)
 class AdoptionCounters:
     """
-    What became of parameters, since the node was configured.
+    Adoption statistics since the node was configured.
 
-    :param adopted: the model changed to them.
-    :param refused: they did not fit, did not run, or were not good enough.
-    :param parameters_hash: of those in use, hex; '' for those of the file.
-    :param last_reason: why parameters were refused last.
-    :param accuracy: of the model in use on the held-out batch; None where it is not known.
+    :param adopted: number of parameter sets adopted.
+    :param refused: number rejected because they did not fit, failed to run or scored too low.
+    :param parameters_hash: hex hash of the current parameters; '' for those of the model file.
+    :param last_reason: reason for the last rejection.
+    :param accuracy: accuracy of the current model on the held-out batch; None if unknown.
     """
 
     adopted: int = 0
@@ -60,12 +60,12 @@ class AdoptionCounters:
 
 class ModelAdoption:
     """
-    The thread; it and all that it needs come to be with the first request.
+    The adoption thread, started lazily on the first request.
 
     :param held_out: see `Adoption`.
     :param margin: see `Adoption`.
-    :param swap: called in the thread with a model to run from the next frame on.
-    :param failed: called in the thread with what nobody expected; it ends the thread.
+    :param swap: called in the thread with the model to use from the next frame on.
+    :param failed: called in the thread with an unexpected error, which stops the thread.
     """
 
     def __init__(
@@ -87,7 +87,7 @@ class ModelAdoption:
         self._stopping = False
 
     def put(self, request: Request) -> bool:
-        """Leave a request; False: too many wait, and it is not taken."""
+        """Queue a request; return False if the queue is full."""
         if self._stopping:
             return False
         try:
@@ -99,7 +99,7 @@ class ModelAdoption:
         return True
 
     def stop(self) -> None:
-        """Finish what is under way, refuse what waits, and return when the thread is gone."""
+        """Finish the current request, reject the queued ones and join the thread."""
         self._stopping = True
         while True:
             try:

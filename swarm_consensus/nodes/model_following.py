@@ -1,8 +1,7 @@
 """
-How inference_node follows the exchange of its model, by way of its robot's consensus_node.
+Link from inference_node to the model exchange, through the local consensus_node.
 
-Parameters that the swarm has decided are adopted, and candidates tried; what came of it is told on
-`model_trial`.
+The node adopts decided parameters, tests candidates and publishes the results on `model_trial`.
 """
 
 from __future__ import annotations
@@ -22,16 +21,16 @@ from swarm_consensus.nodes.model_adoption import ModelAdoption, Request
 from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 
 TRIAL_DEPTH = 10
-# Models that one consensus_node may share; it tells the version of each.
+# Maximum number of models per consensus_node, which publishes one version for each.
 VERSIONS_DEPTH = 64
 
 
 class ModelFollowing:
     """
-    The subscriptions and the publisher, while the node is configured.
+    Subscriptions and publisher for the model exchange, while the node is configured.
 
-    :param model: its name in the exchange.
-    :param model_hash: gives the SHA-256 of the ONNX model in use, hex.
+    :param model: name of the model in the exchange.
+    :param model_hash: returns the hex SHA-256 of the current ONNX model.
     """
 
     def __init__(
@@ -49,12 +48,12 @@ class ModelFollowing:
         self._adoption = adoption
         self._model_hash = model_hash
         self._tasks = OrderedTasks()
-        # Decided parameters that were handed to the adoption last.
+        # Hash of the decided parameters last queued for adoption.
         self._asked = ''
-        # Ones that found no room among the trials yet.
+        # Decided version that did not fit into the adoption queue yet.
         self._waiting: ModelVersion | None = None
-        # The candidate that was tried last or is being tried, and what came of it. It is sent again
-        # until the answer has arrived.
+        # The latest candidate and its trial result. consensus_node resends the candidate until it
+        # receives the result.
         self._candidate: ModelVersion | None = None
         self._answer: ModelTrial | None = None
         reliable = QoSProfile(depth=TRIAL_DEPTH, reliability=ReliabilityPolicy.RELIABLE)
@@ -86,7 +85,7 @@ class ModelFollowing:
         self._node.destroy_lifecycle_publisher(self._trials)
 
     def try_again(self) -> None:
-        """Hand over what found no room before; to be called now and then."""
+        """Retry a version that did not fit into the queue; call this periodically."""
         if self._waiting is not None:
             self._on_version(self._waiting)
 
@@ -96,7 +95,8 @@ class ModelFollowing:
         if not version.candidate:
             self._waiting = None
             if version.revision == 0 or version.parameters_hash == self._asked:
-                # Those of the file, which run already, or told again for the sake of another model.
+                # Skip the initial parameters, which are already in use, and versions republished
+                # because another model changed.
                 return
         elif version == self._candidate:
             if self._answer is not None:
@@ -111,7 +111,7 @@ class ModelFollowing:
         request = Request(version.file, version.parameters_hash, version.candidate, done)
         taken = self._adoption.put(request)
         if version.candidate:
-            # One that is not taken is sent again.
+            # A candidate that was not queued will be resent.
             if taken:
                 self._candidate, self._answer = version, None
         elif taken:
@@ -148,5 +148,5 @@ class ModelFollowing:
 
 
 def accuracy(score: Score | None) -> float:
-    """Return the accuracy of a score; nan where there is none."""
+    """Return the accuracy of a score, or NaN if there is no score."""
     return math.nan if score is None else score.accuracy

@@ -1,9 +1,9 @@
 """
-The exchange of models in consensus_node: services, topics, and how a new version is decided.
+Model exchange in consensus_node: services, topics and deciding on new versions.
 
-One robot makes a version, has its own inference nodes try it, and proposes it on the subject
-`model/<name>`. It names the revision that the version was made from, so that of two robots that
-propose at once one is refused. Every robot then makes or fetches the decided version by itself.
+One robot creates a version, tests it on its own inference nodes and proposes it on the subject
+`model/<name>`. The proposal names the base revision, so one of two concurrent proposals is
+rejected. Every robot then computes or fetches the decided version.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ from swarm_consensus.runtime.model_feature import SUBJECT_PREFIX
 from swarm_consensus.runtime.subject_events import ProposeRequest
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 
-# Of a decision that nobody at this robot asked for.
+# Decision timeout for automatic merges.
 MERGE_TIMEOUT_S = 10.0
 TRIAL_RESEND_S = 1.0
 CHOICE_CHARACTERS = 16
-# Contributions that are worked on at once; each may be megabytes.
+# Maximum number of concurrent contributions; each may take megabytes.
 CONTRIBUTIONS_MAX = 4
 
 ModelOutput = (
@@ -55,20 +55,20 @@ ModelOutput = (
 
 
 class _Trials:
-    """Answers of the inference nodes about one candidate."""
+    """Trial results from the inference nodes for one candidate."""
 
     def __init__(self, expected: frozenset[str]) -> None:
         self.missing = set(expected)
-        # The reason against it; '' where there is none.
+        # Reason for rejecting the candidate; '' if it is accepted.
         self.outcome: Future[str] = YieldingFuture()
 
 
 class ModelServices(NodePart):
     """
-    The part of the node for models.
+    Node part for the model exchange.
 
-    :param models: that this robot shares.
-    :param trials: of each model, names of the inference nodes of this robot that try a version.
+    :param models: models that this robot shares.
+    :param trials: names of the local inference nodes that test new versions, by model.
     """
 
     outputs: ClassVar[tuple[type, ...]] = (
@@ -92,11 +92,12 @@ class ModelServices(NodePart):
         self._worker = ModelWorker(self._robot, models, context.failed)
         self._contributing = 0
         self._trials: dict[str, _Trials] = {}
-        # Who waits for the version of a model that is under way; a request may be repeated.
+        # Callers waiting for the merge in progress, by model; a request may be retried.
         self._merging: dict[str, list[Future[MergeModel.Response]]] = {}
         self._newest: dict[str, ModelVersion] = {}
         reliable = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
-        # One message a model; when one changes, all are sent again, so none falls out.
+        # One message per model. All are republished when one changes, so none drops out of the
+        # history.
         latched = QoSProfile(
             depth=len(models),
             reliability=ReliabilityPolicy.RELIABLE,
@@ -113,18 +114,18 @@ class ModelServices(NodePart):
     # -- activation -------------------------------------------------------------------------------
 
     def begin(self, driver: Driver) -> None:
-        """Begin to work on models."""
+        """Start the model worker."""
         super().begin(driver)
         self._newest.clear()
         self._worker.begin(driver.put)
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Return the models, and their chunks out of the folder."""
+        """Return the models and the chunks stored in the directory."""
         chunks = self._worker.open(folder / 'models', incarnation)
         return {'models': self._worker.setups, 'chunks': chunks}
 
     def end(self) -> None:
-        """End after the work under way."""
+        """Stop after the work in progress."""
         super().end()
         for trials in tuple(self._trials.values()):
             if not trials.outcome.done():
@@ -134,7 +135,7 @@ class ModelServices(NodePart):
     # -- from the runtime, in its thread ----------------------------------------------------------
 
     def deliver(self, output: ModelOutput) -> None:
-        """Have the worker do what the runtime asks for."""
+        """Pass a request from the runtime to the worker."""
         submit = self._worker.submit
         if isinstance(output, ModelJob):
             job = output
@@ -191,7 +192,7 @@ class ModelServices(NodePart):
         ]
         self._diagnostics.publish(array_)
 
-    # -- in the thread of the worker ------------------------------------------------------------
+    # -- in the worker thread ----------------------------------------------------------------------
 
     def _made(self, candidate: Candidate | None) -> None:
         if candidate is None:
@@ -228,7 +229,7 @@ class ModelServices(NodePart):
         )
 
     async def _in_worker(self, work: Callable[[], Any]) -> Any:
-        """Have something done in the thread, and return or raise what comes of it."""
+        """Run a function in the worker thread; return its result or raise its error."""
         future: Future[Any] = YieldingFuture()
 
         def done() -> None:
@@ -326,7 +327,7 @@ class ModelServices(NodePart):
             decision, self._node.get_clock().now().to_msg()
         )
 
-    # -- the way to a decision --------------------------------------------------------------------
+    # -- deciding on a version ---------------------------------------------------------------------
 
     async def _decide_by_itself(self, candidate: Candidate) -> None:
         decision = await self._decide(candidate, MERGE_TIMEOUT_S)
@@ -355,7 +356,7 @@ class ModelServices(NodePart):
         return _refused(subject, INACTIVE) if answer is None else answer.decision
 
     async def _try(self, candidate: Candidate, timeout: float) -> str:
-        """Have the inference nodes of this robot try a version; returns what is against it."""
+        """Test a version on the local inference nodes; return the rejection reason or ''."""
         expected = self._expected[candidate.model]
         if not expected:
             return ''
@@ -382,7 +383,7 @@ class ModelServices(NodePart):
             file=str(candidate.file),
             contributors=[each.robot for each in version.contributions],
         )
-        # What is published before two nodes have found each other is lost, and so is an answer.
+        # Resend the candidate, because requests and results published before discovery are lost.
         timers = [
             self._node.create_timer(TRIAL_RESEND_S, lambda: self._candidates.publish(message)),
             self._node.create_timer(max(timeout, 0.001), late),
@@ -410,16 +411,16 @@ class ModelServices(NodePart):
 
 def model_services(context: PartContext) -> ModelServices | None:
     """
-    Return the part for the models of a robot; None where it shares none.
+    Return the node part for models, or None if the robot shares none.
 
-    :raises StartError: parameters about models that cannot be used.
+    :raises StartError: the node parameters for models are invalid.
     """
     try:
         models, trials = models_from(context.values), trials_from(context.values)
     except ValueError as error:
         raise StartError(str(error)) from None
     if models and context.config.guest:
-        # Which version is in force is in the log.
+        # The current version is recorded in the log, which a guest does not have.
         context.node.get_logger().info('a guest of the swarm has no part in its models')
         return None
     return ModelServices(context, models, trials) if models else None

@@ -1,7 +1,7 @@
 """
-Where consensus_node works on the numbers of models: a thread, and a folder for chunks and files.
+Worker thread of consensus_node for model computations, and its file storage.
 
-The thread of the runtime only says what is to be made, and gets the outcome as an input.
+The runtime thread only submits jobs and receives their results as inputs.
 """
 
 from __future__ import annotations
@@ -44,9 +44,9 @@ from swarm_consensus.storage.folder import sync_folder
 from swarm_consensus.storage.turns import started
 
 CHUNKS_BYTES_MAX = 2 << 30
-# Contributions counted from here on in each boot, so that none needs a note on the disk.
+# Each boot has its own range of contribution versions, so no counter needs to be persisted.
 VERSIONS_A_BOOT = 1 << 20
-# Named by the chunk at the root of the parameters in it.
+# Parameter files are named after the hash of their root chunk.
 _PARAMETERS_FILE = '[0-9a-f]' * (2 * HASH_BYTES) + '.npz'
 
 
@@ -55,7 +55,7 @@ class SharedModel:
     """
     A model of this robot that takes part in the exchange.
 
-    :param initial: the parameters in its file, shape (architecture.count,).
+    :param initial: parameters from the model file, shape (architecture.count,).
     """
 
     name: str
@@ -71,9 +71,9 @@ class Candidate:
     """
     A version that this robot could propose.
 
-    :param key: of the request for it; 0: nobody asked.
-    :param revision: of the decision that it is made on.
-    :param file: .npz of its parameters.
+    :param key: key of the request; 0 for an automatic merge.
+    :param revision: revision of the decision that the version is based on.
+    :param file: .npz file with its parameters.
     """
 
     key: int
@@ -84,26 +84,26 @@ class Candidate:
 
 
 class _ModelState:
-    """What the thread knows of one model."""
+    """Worker state for one model."""
 
     def __init__(self, model: SharedModel) -> None:
         self.model = model
         self.initial, self.chunks = cut(to_bytes(model.initial))
         self.feedback = ErrorFeedback(model.architecture.count)
         self.ready: Ready | None = None
-        # .npz of the parameters in force.
+        # .npz file with the current parameters.
         self.file = Path()
         self.count = 0
-        # What the newest contribution was made of, since requests are repeated.
+        # Digest of the last contribution request, used to detect retries.
         self.asked = b''
         self.manifest: Manifest | None = None
 
 
 class ModelWorker:
     """
-    The thread.
+    Worker thread for model computations.
 
-    :param failed: called in the thread with what nobody expected; it ends the thread.
+    :param failed: called in the thread with an unexpected error, which stops the thread.
     """
 
     def __init__(
@@ -119,7 +119,7 @@ class ModelWorker:
 
     @property
     def setups(self) -> tuple[ModelSetup, ...]:
-        """Return the models as the runtime takes them."""
+        """Return the model setups for the runtime."""
         return tuple(
             ModelSetup(
                 state.model.name,
@@ -133,10 +133,10 @@ class ModelWorker:
 
     def open(self, folder: Path, incarnation: int) -> FolderChunks:
         """
-        Open the folder, before the first work; what an earlier boot left in it is used again.
+        Open the directory before the first job, reusing files from an earlier boot.
 
         :param incarnation: number of this boot.
-        :raises OSError: it cannot be made, or not be written to.
+        :raises OSError: the directory cannot be created or written.
         """
         self._folder, self._incarnation = folder, incarnation
         self.chunks = FolderChunks(folder / 'chunks', CHUNKS_BYTES_MAX)
@@ -149,10 +149,10 @@ class ModelWorker:
 
     def _take_back(self, state: _ModelState, path: Path) -> None:
         """
-        Have the chunks of parameters again that stand in a file.
+        Restore missing chunks from a parameter file.
 
-        Chunks are not synced, since the others have them; but where the power of all robots went at
-        once, all have lost those of the last minute.
+        Chunks are not fsynced, because peers have copies. If all robots lose power at the same
+        time, however, they all lose the last minute's chunks.
         """
         blob = Blob(state.initial.size, bytes.fromhex(path.stem))
         if join(blob, self.chunks.read) is not None:
@@ -161,26 +161,26 @@ class ModelWorker:
             with path.open('rb') as file:
                 vector = state.model.architecture.flatten(read_arrays(file))
         except ParametersError:
-            # Those of another model that had this name: the next cleanup takes the file.
+            # The file belongs to an earlier model with this name; the next cleanup deletes it.
             return
         found, chunks = cut(to_bytes(vector))
         if found == blob:
             self._keep_again(chunks)
 
     def _keep_again(self, chunks: dict[bytes, bytes]) -> bool:
-        """Keep chunks, also where damaged ones are in their places."""
+        """Store chunks, replacing any that are damaged."""
         return all(
             self.chunks.read(chunk) is not None or self.chunks.keep(chunk, data)
             for chunk, data in chunks.items()
         )
 
     def begin(self, put: Callable[[Input], object]) -> None:
-        """Start the thread; `put` hands an input to the runtime."""
+        """Start the thread; `put` passes an input to the runtime."""
         self._put = put
         self._thread = started('models', self._run, self._failed)
 
     def end(self) -> None:
-        """End after the work under way."""
+        """Stop after the work in progress."""
         if self._thread is not None:
             self._work.put(None)
             self._thread.join()
@@ -189,7 +189,7 @@ class ModelWorker:
             state.ready = None
 
     def submit(self, work: Callable[[], object]) -> None:
-        """Have something done in the thread, in turn."""
+        """Queue a function to run in the worker thread."""
         self._work.put(work)
 
     def _run(self) -> None:
@@ -203,11 +203,11 @@ class ModelWorker:
 
     def contribute(self, name: str, arrays: bytes, base: str, weight: float) -> Manifest:
         """
-        Make a contribution of what somebody at this robot has learnt; the same again is the same.
+        Create a contribution from locally trained parameters; retries are idempotent.
 
-        :param arrays: .npz.
-        :param base: name of the parameters that the training began with; '': those in force.
-        :raises ParametersError: why it is none.
+        :param arrays: contents of an .npz file.
+        :param base: hash of the parameters that training started from; '' for the current ones.
+        :raises ParametersError: the contribution is rejected.
         """
         state = self._state(name)
         ready = state.ready
@@ -243,9 +243,9 @@ class ModelWorker:
 
     def make(self, job: ModelJob) -> Candidate | None:
         """
-        Do a job of the runtime, and tell it what came of it.
+        Run a job and report its result to the runtime.
 
-        :returns: the version that came of it, where one was to be tried.
+        :returns: the resulting version if it needs a trial, otherwise None.
         """
         state = self._state(job.model)
         architecture = state.model.architecture
@@ -275,10 +275,11 @@ class ModelWorker:
 
     def ready(self, output: ModelReady) -> Path:
         """
-        Take note that parameters in force are here.
+        Record that the current parameters are available locally.
 
-        :returns: .npz of them.
-        :raises ParametersError: they are damaged, and are fetched again, or cannot be written.
+        :returns: path of their .npz file.
+        :raises ParametersError: the parameters are damaged (they are then refetched) or cannot be
+            written.
         """
         state = self._state(output.model)
         result = output.ready.result
@@ -291,7 +292,7 @@ class ModelWorker:
         return file
 
     def clean_up(self, used: Collection[bytes]) -> None:
-        """Let go of all chunks but these, and of the files of parameters whose chunks are gone."""
+        """Delete all chunks except `used`, and parameter files whose chunks are gone."""
         self.chunks.collect(used)
         for name, state in self._states.items():
             for path in (self._folder / name).glob(_PARAMETERS_FILE):
@@ -299,14 +300,14 @@ class ModelWorker:
                     path.unlink(missing_ok=True)
 
     def applied(self, name: str, version: int) -> None:
-        """Take note that a contribution of this robot is part of the parameters in force."""
+        """Record that the current parameters include a contribution from this robot."""
         self._state(name).feedback.applied(version)
 
     def in_force(self, name: str) -> tuple[Ready, Path, str]:
         """
-        Return the parameters in force, the .npz of them, and the hash of their architecture.
+        Return the current parameters, their .npz file and their architecture hash.
 
-        :raises ParametersError: no such model, or they are not here yet.
+        :raises ParametersError: the model is unknown or its parameters are not available yet.
         """
         state = self._state(name)
         if state.ready is None:
@@ -324,9 +325,9 @@ class ModelWorker:
 
     def _write(self, state: _ModelState, blob: Blob) -> Path:
         """
-        Write parameters as .npz, whole or not at all, and durably.
+        Write parameters to an .npz file, atomically and durably.
 
-        :raises ParametersError: they are damaged, or the disk does not take them.
+        :raises ParametersError: the parameters are damaged or the write failed.
         """
         architecture = state.model.architecture
         vector = parameters_of(blob, architecture, self.chunks.read)

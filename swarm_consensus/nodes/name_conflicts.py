@@ -1,15 +1,14 @@
 """
-Two robots with the same names on one network, from two swarms.
+Detection of robots from two swarms that use the same names on one network.
 
-Topics and services of a robot are in its namespace. Where two swarms with the default names share a
-network, a request reaches both robots, and so does a belief, and whoever listens to the decisions
-of one hears those of the other. Nobody can tell then whose they are. So both robots refuse
-requests, drop messages and publish nothing under these names until one of them is gone, and say
-which swarms they belong to.
+A robot's topics and services are in its namespace. If two swarms with default names share a
+network, requests and beliefs reach both robots, and subscribers cannot tell their decisions apart.
+Both robots therefore reject requests, drop messages and publish nothing under these names until one
+of them is gone, and report which swarms they belong to.
 
-DDS knows who writes to a topic, so it costs little to see that somebody else publishes our
-`swarm_status`. Only then this node subscribes to it, and reads there who that is. It may be nobody:
-a process that was killed stays known to DDS for some seconds.
+DDS tracks the publishers of each topic, so detecting a second `swarm_status` publisher is cheap.
+Only then does this node subscribe to identify it. The publisher may be stale: DDS still lists a
+killed process for a few seconds.
 """
 
 from __future__ import annotations
@@ -33,20 +32,21 @@ from swarm_consensus.nodes import convert
 from swarm_consensus.nodes.parking import YieldingFuture
 
 STATUS = 'swarm_status'
-# Least time between two checks: one takes some tens of microseconds, and there may be thousands of
-# requests a second.
+# Minimum interval between checks: each takes tens of microseconds, and there may be thousands of
+# requests per second.
 CHECK_S = 0.05
-# Time in which a new publisher of our topic says who it is: DDS sends its newest status at once.
+# Time allowed for a new status publisher to identify itself; DDS sends its latest status
+# immediately.
 IDENTIFY_S = 1.0
 
 
 def is_own(topic: str) -> bool:
-    """Return whether a name belongs to this robot alone; an absolute one is for all."""
+    """Return whether a name is private to this robot; absolute names are shared."""
     return not topic.startswith('/') and topic != STATUS
 
 
 def refuse(response: Any, reason: str) -> Any:
-    """Fill the response of any service so that it says no; what else it has stays empty."""
+    """Mark any service response as refused, leaving its other fields empty."""
     fields = response.get_fields_and_field_types()
     if 'decision' in fields:
         decision = no_answer('', Level.COMMITTED, Status.REFUSED, reason)
@@ -60,12 +60,12 @@ def refuse(response: Any, reason: str) -> Any:
 
 class NameConflicts:
     """
-    Watches whether another robot has the names of this one, and keeps this one silent meanwhile.
+    Detects another robot with the same names and silences this one meanwhile.
 
-    For the executor's thread, except `silent`, `changed` and what a guarded publisher does.
+    Use it only in the executor thread, except for `silent`, `changed` and guarded publishers.
 
-    :param swarm: of this robot.
-    :ivar conflict: which two swarms share the names, and what to do; '' while there is none.
+    :param swarm: name of this robot's swarm.
+    :ivar conflict: description of the conflict and its fix; '' if there is no conflict.
     """
 
     def __init__(self, node: LifecycleNode, swarm: str, robot: str) -> None:
@@ -75,7 +75,7 @@ class NameConflicts:
         self._checked_at = 0.0
         self._writers = 1
         self._subscription: Subscription | None = None
-        # Done when it is known who else is there; None: it is known.
+        # Completes once other publishers are identified; None if no identification is pending.
         self._certain: YieldingFuture[None] | None = None
         self._timer: Timer | None = None
         self._lock = threading.Lock()
@@ -84,29 +84,29 @@ class NameConflicts:
 
     @property
     def silent(self) -> bool:
-        """Return whether this robot takes and publishes nothing under its names."""
+        """Return whether this robot has suspended traffic under its own names."""
         return bool(self.conflict) or self._certain is not None
 
     def begin(self, settle_s: float) -> None:
         """
-        Begin to watch, at an activation.
+        Start watching; called on activation.
 
-        :param settle_s: how long the others have to find this robot before it takes requests.
+        :param settle_s: time allowed for discovery before this robot accepts requests.
         """
         if settle_s:
             self._suspend(settle_s)
 
     def destroy(self) -> None:
-        """Destroy the entities; the publishers may be gone."""
+        """Destroy the entities; the publishers may already be destroyed."""
         self._guarded.clear()
         self._resume()
         self._subscribe(False)
 
-    # -- who is there -----------------------------------------------------------------------------
+    # -- conflict detection ------------------------------------------------------------------------
 
     @property
     def changed(self) -> bool:
-        """Return whether `check` would find other publishers than before; for any thread."""
+        """Return whether the publisher count changed since the last `check`; thread-safe."""
         return bool(self._node.handle.get_count_publishers(self._topic) != self._writers)
 
     def check(self) -> bool:
@@ -145,7 +145,7 @@ class NameConflicts:
 
     def _on_status(self, status: SwarmStatus) -> None:
         other = (status.swarm, status.robot)
-        # A status may be handed over after its robot is gone; nothing would end that conflict.
+        # Ignore a status delivered after its robot is gone; that conflict would never clear.
         if other == self._own or self.conflict or self._subscription is None:
             return
         (swarm, robot), (its_swarm, its_robot) = self._own, other
@@ -159,7 +159,7 @@ class NameConflicts:
         self._node.get_logger().error(self.conflict)
         self._resume()
 
-    # -- while it is not known who is there -------------------------------------------------------
+    # -- while other publishers are unidentified ---------------------------------------------------
 
     def _suspend(self, seconds: float) -> None:
         if self._certain is None:
@@ -170,7 +170,7 @@ class NameConflicts:
         self._timer = self._node.create_timer(seconds, self._resume, clock=clock)
 
     def _resume(self) -> None:
-        """Go on: the other robot has said who it is, or had the time to."""
+        """Resume after the other robot has identified itself or the timeout has expired."""
         if self._timer is not None:
             self._node.destroy_timer(self._timer)
             self._timer = None
@@ -179,10 +179,10 @@ class NameConflicts:
             self._publish_held(lambda: setattr(self, '_certain', None))
             certain.set_result(None)
 
-    # -- what is guarded --------------------------------------------------------------------------
+    # -- guards ------------------------------------------------------------------------------------
 
     async def refusal(self) -> str:
-        """Wait until it is known who is there; return why requests are refused, or ''."""
+        """Wait until other publishers are identified; return the refusal reason or ''."""
         self.check()
         while self._certain is not None:
             await self._certain
@@ -209,7 +209,7 @@ class NameConflicts:
         return take
 
     def guard_publisher(self, publisher: Any, qos: QoSProfile) -> Any:
-        """Have a publisher hold latched messages, and drop others, while this robot is silent."""
+        """Make a publisher buffer latched messages and drop others while the robot is silent."""
         publish = publisher.publish
         latched = qos.durability is DurabilityPolicy.TRANSIENT_LOCAL
         waiting: deque[Any] = deque(maxlen=qos.depth if latched else 0)
@@ -227,7 +227,7 @@ class NameConflicts:
         return publisher
 
     def _publish_held(self, take_away: Callable[[], None]) -> None:
-        """Take away one reason to be silent; where none is left, publish what was held back."""
+        """Clear one reason for silence; if it was the last, publish the buffered messages."""
         with self._lock:
             take_away()
             if not self.silent:

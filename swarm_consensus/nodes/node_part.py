@@ -1,9 +1,9 @@
 """
 A part of consensus_node: the services, topics and actions of one feature.
 
-The node makes its parts from the table in consensus_parts.py and knows none of them by name. A part
-is there from configure to cleanup. It converts what comes from ROS, hands it to the runtime, and
-publishes what the runtime tells it.
+The node creates its parts from the table in consensus_parts.py and knows none of them by name. A
+part exists from configure to cleanup. It converts ROS input, passes it to the runtime and publishes
+the runtime's outputs.
 """
 
 from __future__ import annotations
@@ -29,18 +29,18 @@ from swarm_consensus.runtime.driver import Driver
 @dataclass(frozen=True, slots=True)
 class PartContext:
     """
-    What a part is made from.
+    Dependencies passed to the constructor of a node part.
 
     :param config: settings of the runtime.
     :param values: parameters of the node, by name.
-    :param requests: carries requests to the runtime, and its responses back.
-    :param name_conflicts: knows whether another robot has the same names.
-    :param group: of callbacks that wait for the runtime, and so may overlap.
-    :param failed: ends the node, for an error that nobody expected; for any thread.
-    :param taps: on what the node publishes itself, for the parts that are made after it.
-    :param remember: what takes the memories of the parts that are made after it; empty: the robot
-        has none.
-    :param format_in_force: returns the format that the swarm uses now; for any thread.
+    :param requests: sends requests to the runtime and returns its responses.
+    :param name_conflicts: detects another robot with the same names.
+    :param group: callback group for callbacks that wait for the runtime and may overlap.
+    :param failed: stops the node after an unexpected error; thread-safe.
+    :param taps: taps on the node's own publishers; they apply to parts created later.
+    :param remember: callbacks that store memories for parts created later; empty if recall is
+        disabled.
+    :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     """
 
     node: ManagedNode
@@ -57,10 +57,10 @@ class PartContext:
 
 class NodePart:
     """
-    A part with nothing in it. A feature overrides what it needs.
+    Base class of node parts; a feature overrides the methods it needs.
 
-    :raises StartError: parameters of the feature that cannot be used. Nothing is left behind then.
-    :cvar outputs: types of what the runtime tells that come to `deliver`.
+    :raises StartError: the feature's parameters are invalid. No entities are leaked.
+    :cvar outputs: runtime output types that are routed to `deliver`.
     """
 
     outputs: ClassVar[tuple[type, ...]] = ()
@@ -70,41 +70,41 @@ class NodePart:
         self._group = context.group
         self._requests = context.requests
         self._ask = context.requests.ask
-        # While the node is active.
+        # Set only while the node is active.
         self._driver: Driver | None = None
         self._destroyers: list[Callable[[], object]] = []
 
     # -- lifecycle --------------------------------------------------------------------------------
 
     def begin(self, driver: Driver) -> None:
-        """Begin, at an activation, shortly before the runtime does; `driver` takes inputs."""
+        """Start on activation, just before the runtime; `driver` accepts inputs."""
         self._driver = driver
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """
-        Return the arguments of RobotRuntime that are about this feature; in the runtime's thread.
+        Return this feature's RobotRuntime arguments; called in the runtime thread.
 
-        :param folder: of this robot on the disk.
+        :param folder: data directory of this robot.
         :param incarnation: number of this boot.
-        :raises OSError: the folder cannot be used.
+        :raises OSError: the directory cannot be used.
         """
         return {}
 
     def recorded_settings(self) -> dict[str, Any]:
-        """Return what a replay needs of this feature beside the parameters, as plain data."""
+        """Return, as plain data, the settings a replay needs besides the parameters."""
         return {}
 
     def leave(self, *, heard: bool) -> Callable[[], bool]:
         """
-        Begin to finish what this robot owes to the others, before it ends.
+        Start finishing outstanding work before shutdown.
 
-        :param heard: whether callbacks still run meanwhile.
-        :returns: whether that is done, or its time is over; to be asked again and again.
+        :param heard: whether callbacks still run in the meantime.
+        :returns: a function to poll; it returns True once the work is done or has timed out.
         """
         return lambda: True
 
     def end(self) -> None:
-        """End, at a deactivation, when the runtime has ended; requests that wait end, too."""
+        """Stop on deactivation, after the runtime, and finish pending requests."""
         self._driver = None
 
     def destroy(self) -> None:
@@ -115,17 +115,17 @@ class NodePart:
     # -- from the runtime, in its thread ----------------------------------------------------------
 
     def deliver(self, output: Any) -> None:
-        """Take one of `outputs`."""
+        """Handle a runtime output of a type listed in `outputs`."""
 
     # -- entities ---------------------------------------------------------------------------------
 
     def _serve(self, kind: Any, name: str, callback: Callable[[Any, Any], Any]) -> None:
-        """Offer a service."""
+        """Create a service."""
         service = self._node.create_service(kind, name, callback, callback_group=self._group)
         self._destroyers.append(lambda: self._node.destroy_service(service))
 
     def _advertise(self, kind: Any, topic: str, qos: QoSProfile, **options: Any) -> Any:
-        """Return a publisher, which is silent while the node is inactive."""
+        """Create a publisher that is disabled while the node is inactive."""
         publisher = self._node.create_lifecycle_publisher(
             kind, topic, qos, **_overridable(topic), **options
         )
@@ -136,7 +136,7 @@ class NodePart:
         self, kind: Any, topic: str, callback: Callable[[Any], object], qos: QoSProfile,
         **options: Any,
     ) -> None:  # fmt: skip
-        """Listen to a topic."""
+        """Subscribe to a topic."""
         options.setdefault('callback_group', self._group)
         subscription = self._node.create_subscription(
             kind, topic, callback, qos, **_overridable(topic), **options
@@ -145,7 +145,7 @@ class NodePart:
 
 
 def _overridable(topic: str) -> dict[str, Any]:
-    """Let parameters override the QoS, except on topics that all nodes share, as /diagnostics."""
+    """Let parameters override the QoS, except on shared topics such as /diagnostics."""
     if topic.startswith('/'):
         return {}
     return {'qos_overriding_options': QoSOverridingOptions.with_default_policies()}

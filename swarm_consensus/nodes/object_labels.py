@@ -1,8 +1,8 @@
 """
-What objects are, as the swarm decides it: each object of the map has a subject of its own.
+Object labels decided by the swarm, with one subject per object in the map.
 
-Robots tell what they themselves take an object for, as beliefs on `<subject>/object_17`. What is
-decided there takes the place of the likeliest label in the map.
+Robots publish their own classification of an object as beliefs on `<subject>/object_17`. The
+decided label replaces the most likely label in the map.
 """
 
 from __future__ import annotations
@@ -20,36 +20,36 @@ from swarm_consensus.perception.object_map.matching import Objects
 from swarm_consensus.perception.tracker import Tracks
 from swarm_consensus.runtime.subject_events import BeliefSeen
 
-# How often a robot says what it takes an object for, while it sees that.
+# Interval at which a robot publishes its belief about a visible object.
 PERIOD_NS = 500_000_000
-# A robot that takes a thing for something else more probably has no belief about these labels.
+# No belief is published if the subject's labels have less total probability than this.
 SHARE_MIN = 0.5
 
 
 class ObjectLabels:
     """
-    The labels of objects at one robot.
+    Object labels on one robot.
 
-    :param policy: of the subject that swarm.yaml names; it has labels.
+    :param policy: policy of the subject named in swarm.yaml; it defines the labels.
     """
 
     def __init__(self, policy: Policy) -> None:
         self._policy = policy
-        # By id: stamp of the newest look that was told of.
+        # Stamp of the last reported observation, by object ID.
         self._told_ns: dict[int, int] = {}
         self._decided: dict[str, Decision] = {}
 
     def subject(self, number: int) -> str:
-        """Return the subject on which it is decided what an object is."""
+        """Return the subject on which an object's label is decided."""
         return f'{self._policy.name}/{object_name(number)}'
 
     def beliefs(
         self, tracks: Tracks, taken_for: Mapping[int, int], now_ns: int
     ) -> list[BeliefSeen]:
         """
-        Return what this robot has to say of what it has just seen.
+        Return this robot's beliefs about the objects it has just seen.
 
-        :param taken_for: the object of each track, by their numbers.
+        :param taken_for: object ID by track number.
         """
         columns = {name: place for place, name in enumerate(tracks.labels)}
         known = [columns.get(label) for label in self._policy.labels]
@@ -68,7 +68,7 @@ class ObjectLabels:
             shares = np.array([0.0 if at is None else beliefs[at] for at in known])
             if shares.sum() < SHARE_MIN:
                 continue
-            # A subject has no label for "nothing", so that doubt is spread over all labels.
+            # A subject has no background label, so that probability is spread over all labels.
             scores = min(tracks.existence[row], SCORE_MAX) * shares
             logs = np.log(scores + (1.0 - scores.sum()) / len(scores))
             logs -= logs.max()
@@ -77,7 +77,7 @@ class ObjectLabels:
         return found
 
     def _is_final(self, number: int) -> bool:
-        """Return whether nothing can change any more what an object is."""
+        """Return whether an object's label is final."""
         decision = self._decided.get(self.subject(number))
         return (
             decision is not None
@@ -87,7 +87,7 @@ class ObjectLabels:
         )
 
     def open(self, objects: Objects | None) -> list[str]:
-        """Return the subjects of objects that may have been decided since."""
+        """Return the subjects of objects whose label may still change."""
         if objects is None:
             return []
         known = {number for each in objects.identities for number in (each.id, *each.aliases)}
@@ -97,7 +97,7 @@ class ObjectLabels:
         return [self.subject(number) for number in sorted(known) if not self._is_final(number)]
 
     def hear(self, subject: str, decision: Decision) -> bool:
-        """Take in what is in force on a subject; returns whether that is news."""
+        """Record the current decision on a subject; return whether it changed."""
         before = self._decided.get(subject)
         if not decision.status.answered or decision == before:
             return False
@@ -105,7 +105,7 @@ class ObjectLabels:
         return True
 
     def decided(self, identity: Identity) -> Decision | None:
-        """Return what was decided of an object, by whichever of its ids; None: nothing."""
+        """Return the decision for an object under any of its IDs, or None."""
         for number in (identity.id, *identity.aliases):
             decision = self._decided.get(self.subject(number))
             if decision is not None:

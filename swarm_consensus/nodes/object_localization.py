@@ -1,9 +1,9 @@
 """
-The map of objects for robots that have odometry and no map: with `map_from_objects`.
+Object map for robots that have odometry but no map (`map_from_objects`).
 
-Where the frame `map` is comes out of what several robots have seen (perception/landmark_*.py). That
-takes up to 50 ms now and then, so it has a thread of its own. This node publishes `map` -> `odom`,
-unless something else does, as a frame has one parent only (REP 105).
+The `map` frame is estimated from the observations of several robots (perception/landmark_*.py).
+That can take up to 50 ms, so it runs in its own thread. This node publishes `map` -> `odom` unless
+another node does, since a frame has only one parent (REP 105).
 """
 
 from __future__ import annotations
@@ -36,21 +36,21 @@ from swarm_consensus.perception.transforms import BASE_FRAMES, is_named
 from swarm_consensus.runtime.driver import Driver
 
 MAP = 'map'
-BROADCAST = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)  # as tf2
+BROADCAST = QoSProfile(depth=DEPTH, reliability=ReliabilityPolicy.RELIABLE)  # same as tf2
 POSE = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 SECOND = 1_000_000_000
-# How often the transform is published, and for how long after that it holds: what is seen meanwhile
-# need not wait for the next one.
+# Publishing period of the transform, and how far it is future-dated so that new detections need not
+# wait for the next one.
 BROADCAST_S, AHEAD_NS = 0.1, SECOND // 5
-# Whoever has published the transform and is silent for so long has ended.
+# Another publisher of the transform counts as stopped after this much silence.
 SILENT_NS = 10 * SECOND
-# How often the frames of all robots are compared.
+# Interval at which the frames of all robots are aligned.
 ALIGN_S = 1.0
 LOOKS_MAX, STAMPS_MAX = 100, 200
 
 
 class LocalizedObjectTopics(ObjectTopics):
-    """The part of the node for the map of objects, and where this robot is on it."""
+    """Node part for the object map and this robot's pose in it."""
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -77,13 +77,13 @@ class LocalizedObjectTopics(ObjectTopics):
         self._said_of_others = ''
 
     def begin(self, driver: Driver) -> None:
-        """Begin without any idea of where this robot is."""
+        """Start with an unknown pose."""
         self._forget()
         self._worker = ThreadPoolExecutor(1, 'localization')
         super().begin(driver)
 
     def end(self) -> None:
-        """Publish no more."""
+        """Stop publishing."""
         super().end()
         if self._worker is not None:
             self._worker.shutdown(cancel_futures=True)
@@ -96,10 +96,10 @@ class LocalizedObjectTopics(ObjectTopics):
         found.place(1, None)
         return found
 
-    # -- in ---------------------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def _on_look(self, sensor: str, detections: Detections) -> None:
-        """Keep what was detected, and where the robot was by its odometry."""
+        """Queue detections together with the robot's odometry pose."""
         transforms, odom = self._tracking.transforms, self._tracking.frame
         above = transforms.above(sensor)
         bases = [each for name in BASE_FRAMES for each in above if is_named(each, name)]
@@ -115,7 +115,7 @@ class LocalizedObjectTopics(ObjectTopics):
         self._looks.append(OdometryLook(detections, base.translation[:2], heading))
 
     def _share(self, known: FrameTracks) -> None:
-        # Others are told of landmarks, which come out of many looks.
+        # Peers receive landmarks, which combine many observations, instead of these tracks.
         self._seen = known
 
     def _on_time(self) -> None:
@@ -125,7 +125,7 @@ class LocalizedObjectTopics(ObjectTopics):
         super()._on_time()
 
     def _localize(self) -> None:
-        """Take what the other thread has found out, and give it what has come since."""
+        """Collect the worker's result and submit the new observations."""
         job = self._job
         if job is not None and job.done():
             self._job = None
@@ -139,7 +139,7 @@ class LocalizedObjectTopics(ObjectTopics):
             self._job = self._worker.submit(self._find, looks, told)
 
     def _find(self, looks: tuple[OdometryLook, ...], told: Told | None) -> Located | None:
-        """Find out where the robot is, in the other thread."""
+        """Estimate the robot's pose; runs in the worker thread."""
         assert self._localization is not None
         for look in looks:
             self._localization.see(look)
@@ -163,7 +163,7 @@ class LocalizedObjectTopics(ObjectTopics):
             text = f'this robot knows where it is in {MAP}' if self._is_aligned else self._missing
             self._node.get_logger().info(text)
 
-    # -- out --------------------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     @property
     def _frame(self) -> str:
@@ -214,7 +214,7 @@ class LocalizedObjectTopics(ObjectTopics):
         self._poses.publish(message)
 
     def _broadcast(self) -> None:
-        """Publish where the odometry begins, unless something else does."""
+        """Publish `map` -> `odom` unless another node does."""
         now_s = time.monotonic()
         way = None if self._located is None else self._located.way
         if way is None or now_s - self._broadcast_s < BROADCAST_S:
@@ -226,13 +226,13 @@ class LocalizedObjectTopics(ObjectTopics):
             return
         stamp_ns = now_ns + AHEAD_NS
         if self._own_stamps and self._own_stamps[-1] == stamp_ns:
-            return  # a simulation that stands still
+            return  # the simulation is paused
         self._own_stamps.append(stamp_ns)
         publisher = self._transforms[self._transform_feed.topic]
         publisher.publish(TFMessage(transforms=[_transform(odom, stamp_ns, way)]))
 
     def _has_parent(self, odom: str, now_ns: int) -> bool:
-        """Return whether something else says where the odometry begins, and say so once."""
+        """Return whether another node publishes the parent of `odom`, and warn once if so."""
         transforms = self._tracking.transforms
         above = transforms.above(odom)
         newest_ns = transforms.newest_ns([odom])

@@ -1,8 +1,8 @@
 """
-What a robot remembers of the map of objects when it starts again, in a file.
+Persistence of the object map across restarts.
 
-So things keep their ids when all robots are restarted at once. The file is written in a thread of
-its own: a disk may take long.
+It lets objects keep their IDs when all robots restart together. A separate thread writes the file,
+because the disk may be slow.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarm_consensus.perception.object_map.pages import ID_MAX
 from swarm_consensus.storage.folder import sync_folder
 
 FILE = 'objects.json'
-# New things are written at once, and where known ones are by now after a while.
+# New objects are saved immediately; changed positions only after a delay.
 MOVED_S, MOVED_M = 60.0, 0.1
 LOOK_S = 1.0
 MAP_FRAME = frame_name(IN_MAP)
@@ -29,9 +29,9 @@ MAP_FRAME = frame_name(IN_MAP)
 
 class ObjectMemory:
     """
-    The file of one robot, from one activation to the end of it.
+    One robot's object file, for the duration of one activation.
 
-    :param warn: tells people what cannot be read or written; for any thread.
+    :param warn: logs read and write errors; must be thread-safe.
     :ivar frame: the common frame that the objects are in.
     """
 
@@ -46,9 +46,9 @@ class ObjectMemory:
 
     def open(self, folder: Path) -> tuple[Remembered, ...]:
         """
-        Return what an earlier boot has left in a folder; (): nothing that can be used.
+        Load the objects saved by an earlier boot; return () if none are usable.
 
-        A file that is damaged stays there under another name.
+        A damaged file is renamed and kept.
         """
         path = folder / FILE
         try:
@@ -69,10 +69,10 @@ class ObjectMemory:
 
     def save(self, known: Sequence[Remembered], now_s: float, frame: FrameName = MAP_FRAME) -> None:
         """
-        Write what is known, if that is worth it.
+        Save the known objects if they have changed enough.
 
-        :param now_s: of a steady clock.
-        :param frame: the common frame in which the objects are.
+        :param now_s: steady clock time.
+        :param frame: common frame of the objects.
         """
         if self._path is None or now_s - self._looked_s < LOOK_S:
             return
@@ -84,7 +84,7 @@ class ObjectMemory:
         self._writer.submit(self._write, self._path, tuple(known), frame)
 
     def close(self) -> None:
-        """End when all is written."""
+        """Wait for pending writes and stop the thread."""
         self._writer.shutdown()
 
     def _is_news(self, known: Sequence[Remembered], now_s: float) -> bool:
@@ -109,7 +109,7 @@ class ObjectMemory:
             sync_folder(path.parent)
             self._warned = ''
         except OSError as error:
-            # Once for each trouble; the next news is written all the same.
+            # Warn once per error; the next change is still written.
             if str(error) != self._warned:
                 self._warn(f'{path} cannot be written, so ids may be lost: {error.strerror}')
             self._warned = str(error)
@@ -122,7 +122,7 @@ def _encoded(known: Sequence[Remembered], frame: FrameName) -> bytes:
 
 
 def _decoded(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
-    """Return what a file says; ValueError or TypeError: it is none of ours."""
+    """Parse the file contents; raise ValueError or TypeError if they are invalid."""
     found = json.loads(data)
     if not isinstance(found, dict) or found.get('version') != 1:
         raise ValueError('it is of another version')

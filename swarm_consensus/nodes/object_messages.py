@@ -1,4 +1,4 @@
-"""The map of objects as messages, by their bytes: the one of all tools, and the one of our own."""
+"""Serialization of the object map as a standard Detection3DArray or an ObjectMap."""
 
 from __future__ import annotations
 
@@ -12,31 +12,32 @@ from swarm_consensus.nodes.perception_messages import LABEL_MIN, Things, things_
 from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.matching import Objects
 
-# What a subject asks of its best label by default.
+# Default confidence that a subject requires of its best label.
 CONFIDENCE = 0.8
-# What the swarm has decided of an object; None: nothing.
+# Returns the swarm's decision for an object, or None.
 Decided = Callable[[Identity], Decision | None]
 
 
 def object_name(number: int) -> str:
-    """Return how users call an object."""
+    """Return the user-facing name of an object."""
     return f'object_{number}'
 
 
 def undecided(identity: Identity) -> Decision | None:
-    """Return that nothing was decided of an object."""
+    """Return None for every object; the default `Decided` callback."""
     return None
 
 
 def label_scores(objects: Objects, decided: Decided) -> list[dict[str, float]]:
-    """Return for each object how probably it is there and is what, the likeliest first."""
+    """Return each object's label scores, highest first, weighted by its existence."""
     scores = []
     for identity, row, existence in zip(
         objects.identities, objects.beliefs[:, :-1], objects.existence.tolist(), strict=True
     ):
         decision = decided(identity)
         if decision is not None:
-            # The subject's fusion may take robots for independent, so the map's evidence limits it.
+            # The subject's fusion may treat robots as independent, so cap its confidence by the
+            # map's evidence.
             share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
             scores.append({decision.choice: existence * min(decision.confidence, share)})
             continue
@@ -66,9 +67,9 @@ def map_to_serialized(
     """
     Return the ObjectMap.
 
-    :param objects: None: nothing is known yet.
-    :param frame: '': it is not known either.
-    :param stamp_ns: of the map where nothing is known.
+    :param objects: objects in the map; None if nothing is known yet.
+    :param frame: frame of the map; '' if unknown.
+    :param stamp_ns: stamp to use if `objects` is None.
     """
     writer = CdrWriter()
     writer.stamp_ns(stamp_ns if objects is None else objects.stamp_us * 1000)

@@ -1,7 +1,7 @@
 """
-Pages of the object map as bytes (docs/wire.md, "Map of objects").
+Serialization of object map pages (docs/wire.md, "Map of objects").
 
-A page is of kind 1, which all releases read, unless a coordinate needs more than 32 bits.
+Pages use kind 1, which all releases can read, unless a coordinate exceeds 32 bits.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ _WIDE: Codec[Page] = Codec({WIDE_PAGE_KIND: Page})
 
 
 def encode_page(page: Page) -> bytes:
-    """Return the body of the item for a page."""
+    """Encode a page as an item body."""
     return (_WIDE if is_wide(page) else _NARROW).encode(page)
 
 
 def decode_page(body: bytes) -> Page:
     """
-    Return the page in the body of an item.
+    Decode a page from an item body.
 
     :raises MalformedError: the body is invalid.
     """

@@ -1,4 +1,4 @@
-"""Small pictures of objects, cut out of what a camera saw when the robot detected them."""
+"""Object thumbnails, cropped from the camera image taken at detection time."""
 
 from __future__ import annotations
 
@@ -20,21 +20,21 @@ from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.transforms import TransformBuffer
 from swarm_consensus.protocols.recall.messages import PICTURE_BYTES_MAX
 
-# Pictures are kept as they came, so far apart and so many.
+# Minimum interval between buffered raw images, and the buffer size.
 APART_S, KEPT = 0.2, 8
-# A picture that is further from the detection may show something else.
+# Maximum time between image and detection; an older image may show something else.
 SKEW_NS = 500_000_000
-# Of an object whose size is not known.
+# Default size of an object whose size is unknown.
 SIZE_M = 0.5
-# Of a box of size 1, with some room around it.
+# Corners of a unit box, with a margin.
 CORNERS = np.array(list(itertools.product((-0.6, 0.6), repeat=3)))
 
 
 class ObjectPictures:
     """
-    The last pictures of one camera.
+    Buffer of recent images from one camera.
 
-    :param problems: is told why there is no picture.
+    :param problems: collects the reasons why no image is available.
     """
 
     def __init__(self, transforms: TransformBuffer, problems: Problems) -> None:
@@ -45,11 +45,11 @@ class ObjectPictures:
         self._due_s = 0.0
 
     def know_camera(self, frame: str, camera: Camera) -> None:
-        """Take the calibration of a camera."""
+        """Store the calibration of a camera."""
         self._cameras[frame.lstrip('/')] = camera
 
     def take(self, kind: type, data: bytes) -> None:
-        """Take the bytes of an Image or CompressedImage."""
+        """Buffer a serialized Image or CompressedImage."""
         if time.monotonic() >= self._due_s:
             self._due_s = time.monotonic() + APART_S
             header = deserialize_message(data, Header)
@@ -57,7 +57,7 @@ class ObjectPictures:
             self._pictures.append((stamp_to_ns(header.stamp), frame, kind, data))
 
     def crop(self, map_frame: str, seen: Sighting) -> bytes:
-        """Return a JPEG of an object; nothing where the camera has none."""
+        """Return a JPEG of an object, or b'' if no image shows it."""
         try:
             return self._crop(map_frame, seen)
         except (PerceptionError, FrameError) as error:
@@ -65,7 +65,7 @@ class ObjectPictures:
             return b''
 
     def _crop(self, map_frame: str, seen: Sighting) -> bytes:
-        # For a picture after the detection, the transforms may not have come yet.
+        # Use earlier images only: transforms for later ones may not have arrived yet.
         before = [each for each in self._pictures if 0 <= seen.seen_ns - each[0] <= SKEW_NS]
         if not before:
             raise PerceptionError('no_picture', 'there is no picture of the time of a detection')
@@ -78,7 +78,7 @@ class ObjectPictures:
         shares = np.clip(pixels / (camera.width, camera.height), 0.0, 1.0)
         low, high = shares.min(axis=0), shares.max(axis=0)
         if not (low < high).all():
-            # Another sensor has seen it.
+            # The object is outside the image; another sensor detected it.
             return b''
         image = image_of(pixels_from_serialized(kind, data))
         (left, top), (right, bottom) = np.floor(low * image.size), np.ceil(high * image.size)

@@ -1,4 +1,4 @@
-"""What the runtime is told of the map of objects: where each is, for the tasks that are there."""
+"""Object positions reported to the runtime, for tasks located at objects."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ PERIOD_S, MOVED_M = 0.5, 0.1
 
 
 class ObjectPlaces:
-    """Reports a change of ids at once, and movements at most every PERIOD_S."""
+    """Reports ID changes immediately, and movements at most every PERIOD_S."""
 
     def __init__(self) -> None:
         self._told: dict[str, ObjectPlace] = {}
@@ -22,9 +22,9 @@ class ObjectPlaces:
 
     def news(self, objects: Objects | None, now_s: float) -> ObjectPlacesUpdate | None:
         """
-        Return what the runtime should know now; None: nothing that it does not know.
+        Return an update for the runtime, or None if nothing has changed.
 
-        :param now_s: of a steady clock.
+        :param now_s: steady clock time.
         """
         if objects is None or (now_s < self._due_s and objects.identities == self._identities):
             return None

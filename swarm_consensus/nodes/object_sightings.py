@@ -1,4 +1,4 @@
-"""The map of objects as the memories of a robot take it: with when the robot itself saw each."""
+"""Conversion of the object map to sightings for recall, with local last-seen times."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ def sightings_of(
     object_map: ObjectMap, tracks: Tracks, decided: Decided = undecided
 ) -> list[Sighting]:
     """
-    Return all objects of a map.
+    Return a sighting for each object in the map.
 
-    :param tracks: of this robot, as the map has had them last.
+    :param tracks: this robot's tracks, as last passed to the map.
     """
     objects = object_map.objects()
     if objects is None:

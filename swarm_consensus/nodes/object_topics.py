@@ -1,8 +1,8 @@
 """
-The map of objects that all robots have together: from the tracks of each to `objects`.
+The shared object map, built from all robots' tracks and published on `objects`.
 
-Pages of other robots come in the thread of the runtime; all work on the map is done one by one with
-that on the tracks of this robot.
+Pages from other robots arrive in the runtime thread. Work on the map never runs concurrently with
+work on this robot's tracks.
 """
 
 from __future__ import annotations
@@ -57,19 +57,19 @@ from swarm_consensus.transport.errors import MalformedError
 if TYPE_CHECKING:
     from swarm_consensus.nodes.object_pictures import ObjectPictures
 
-# How long pages that follow closely upon others wait, to be matched together; and how often this
-# robot looks for news of its own.
+# Delay for batching pages that arrive close together, and interval for checking this robot's own
+# tracks for changes.
 PERIOD_S, REPEAT_NS = 0.05, 500_000_000
 WAITING_MAX = 2_000
 MAP = QoSProfile(
     depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
-# How old the map may be that a late subscriber gets first, and how long a robot that has just begun
-# waits for the others before it says that there is nothing.
+# Maximum age of the latched map, and how long a newly started robot waits for peers before it
+# publishes an empty map.
 LATCHED_S, EMPTY_S = 1.0, 2.0
-# How often it is asked what was decided of objects.
+# Interval and timeout for polling the decisions on objects.
 DECIDED_S, DECIDED_TIMEOUT_NS = 1.0, 1_000_000_000
-# How often the memories of the robot hear what it has seen.
+# Interval at which sightings are stored as memories.
 REMEMBER_S = 1.0
 NOTHING_YET = object()
 NO_MAP = (
@@ -84,7 +84,7 @@ OLD_FORMAT = (
 
 
 class ObjectTopics(TrackTopics):
-    """The part of the node for what this robot sees, and what it knows of from the others."""
+    """Node part for this robot's tracks and the object map shared with its peers."""
 
     outputs: ClassVar[tuple[type, ...]] = (ObjectPageNotification, WidePagesNotification)
 
@@ -101,7 +101,7 @@ class ObjectTopics(TrackTopics):
         self._objects = self._advertise(Detection3DArray, 'objects', TRACKS)
         self._map = ObjectMap(self._settings, 1)
         self._memory: ObjectMemory | None = None
-        # What the disk knew, until the map begins with it.
+        # Objects loaded from disk, held until the map is created from them.
         self._remembered: tuple[Remembered, ...] | None = None
         self._remembered_in = MAP_FRAME
         self._begun = False
@@ -124,7 +124,7 @@ class ObjectTopics(TrackTopics):
         self._remember_due_s = 0.0
         self._pictures: ObjectPictures | None = None
         if self._remember and context.values['memory_camera']:
-            # Only here: other robots need no library for pictures.
+            # Imported lazily so that other robots do not need an image library.
             from swarm_consensus.nodes import object_pictures
 
             pictures = object_pictures.ObjectPictures(self._tracking.transforms, self._problems)
@@ -132,7 +132,7 @@ class ObjectTopics(TrackTopics):
             self._pictures = pictures
 
     def begin(self, driver: Driver) -> None:
-        """Begin with an empty map, as soon as it is known how things were called."""
+        """Start with an empty map once the saved object IDs are loaded."""
         self._begun, self._remembered = False, None
         self._memory = ObjectMemory(self._node.get_logger().warning)
         self._came.clear()
@@ -152,16 +152,16 @@ class ObjectTopics(TrackTopics):
         )
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Read what the last boot has left."""
+        """Load the objects saved by the previous boot."""
         if self._memory is not None:
             remembered = self._memory.open(folder)
             self._remembered_in = self._memory.frame
-            # Last, as another thread waits for it.
+            # Assign this last, because another thread waits for it.
             self._remembered = remembered
         return {}
 
     def _has_begun(self) -> bool:
-        """Return whether the map is there; before that, things would get new ids."""
+        """Return whether the map is initialized; until then objects would get new IDs."""
         if not self._begun and self._remembered is not None:
             self._map = self._new_map(self._remembered, self._remembered_in)
             self._begun = True
@@ -171,7 +171,7 @@ class ObjectTopics(TrackTopics):
         return ObjectMap(self._settings, 1, remembered, frame, self._problems)
 
     def end(self) -> None:
-        """Share no more."""
+        """Stop sharing the map."""
         super().end()
         if self._share_timer is not None:
             self._node.destroy_timer(self._share_timer)
@@ -183,7 +183,7 @@ class ObjectTopics(TrackTopics):
             self._memory = None
 
     def deliver(self, output: ObjectPageNotification | WidePagesNotification) -> None:
-        """Keep a page of another robot until there is time for it, or note that ours wait."""
+        """Queue a peer's page, or record whether this robot's pages are held back."""
         if isinstance(output, WidePagesNotification):
             self._wide_pages_wait = output.waiting
             return
@@ -191,7 +191,7 @@ class ObjectTopics(TrackTopics):
         self._hasten()
 
     def _hasten(self) -> None:
-        """Have the first page after a pause count at once; for any thread."""
+        """Process the first page after a pause immediately; thread-safe."""
         before_s, self._page_s = self._page_s, time.monotonic()
         if self._page_s - before_s >= PERIOD_S:
             self._requests.in_turn(self._on_news, None)
@@ -210,8 +210,8 @@ class ObjectTopics(TrackTopics):
         self._share(known)
 
     def _share(self, known: FrameTracks) -> None:
-        """Tell the others of what was just seen."""
-        # What is in a frame of this robot alone says nothing to the others.
+        """Share the latest tracks with the other robots."""
+        # Tracks in this robot's odometry frame are meaningless to other robots.
         if is_named(known.frame, 'odom'):
             topic = self._node.resolve_topic_name(self._transform_feed.topic)
             self._problems.add(PerceptionError('no_map', NO_MAP.format(topic=topic)))
@@ -224,7 +224,7 @@ class ObjectTopics(TrackTopics):
         self._tell(known)
 
     def _tell(self, known: FrameTracks) -> None:
-        """Tell the others what is new."""
+        """Send the changed pages to the other robots."""
         now_ns = self._node.get_clock().now().nanoseconds
         pages = self._map.publish(known.tracks, known.stamp_ns, now_ns, self._pose())
         self._told_ns = now_ns
@@ -240,7 +240,7 @@ class ObjectTopics(TrackTopics):
                 self._driver.put(belief)
 
     def _pose(self) -> tuple[float, ...]:
-        """Return where this robot is, in the frame of its tracks: x, y, z, heading; (): unknown."""
+        """Return the pose (x, y, z, heading) in the tracking frame, or () if unknown."""
         place = self._tracking.place
         return () if place is None else (*place.tolist(), 0.0)
 
@@ -275,12 +275,12 @@ class ObjectTopics(TrackTopics):
         if self._known is not None and abs(now_ns - self._told_ns) >= REPEAT_NS:
             self._tell(self._known)
         objects = self._map.objects()
-        # The runtime must know an object before a user can ask for a task at it.
+        # The runtime must know an object before a user can request a task at it.
         places = self._places.news(objects, time.monotonic())
         if places is not None and self._driver is not None:
             self._driver.put(places)
         listeners = self._objects.get_subscription_count()
-        # Who comes late hears how things stand, although they stand still.
+        # Republish for a new subscriber even if nothing has changed.
         news = objects is not self._told or listeners > self._listeners
         self._listeners = listeners
         if objects is not None and news:
@@ -325,7 +325,7 @@ class ObjectTopics(TrackTopics):
         return self._tracking.frame or 'map'
 
     def _publish_map(self, objects: Objects | None) -> None:
-        """Publish what has changed: at once where somebody listens, else for who comes late."""
+        """Publish a changed map: immediately if it has subscribers, otherwise rate-limited."""
         now_s = time.monotonic()
         frame = self._frame
         if objects is self._mapped and frame == self._mapped_in:
@@ -340,7 +340,7 @@ class ObjectTopics(TrackTopics):
         self._object_map.publish(map_to_serialized(objects, frame, now_ns, *self._decided))
 
     def _warn(self) -> None:
-        """Name the robots that harm the map, once each time."""
+        """Warn once each time a robot is excluded from the map."""
         doubts = {each.robot: each.reason for each in self._map.doubts()}
         for robot in doubts.keys() - self._doubts.keys():
             self._node.get_logger().warning(f'objects of {robot} do not count: {doubts[robot]}')

@@ -1,8 +1,8 @@
 """
-The QoS of a topic's publishers as text, and the QoS with which its messages are played back.
+Text form of a topic's publisher QoS, and the QoS for playback.
 
-The text is rosbag2's `offered_qos_profiles` in metadata version 9, which it assumes for a file of
-another writer. It is written as one line of JSON, which is also YAML.
+The text is rosbag2's `offered_qos_profiles` in metadata version 9, which rosbag2 assumes for files
+from other writers. It is one line of JSON, which is also valid YAML.
 """
 
 from __future__ import annotations
@@ -38,12 +38,12 @@ def _profile_text(profile: QoSProfile) -> str:
 
 def playback_qos(text: str) -> QoSProfile:
     """
-    Return the QoS for publishing recorded messages again.
+    Return the QoS for republishing recorded messages.
 
     It is always reliable, because that also matches best-effort subscribers. For the same reason,
     a latched profile is preferred among several.
 
-    :param text: from `qos_text`.
+    :param text: output of `qos_text`.
     :raises ValueError: the text is invalid.
     """
     qos = QoSProfile(depth=PLAYBACK_DEPTH, reliability=ReliabilityPolicy.RELIABLE)

@@ -1,4 +1,4 @@
-"""Tasks for an executor that begin in the order in which they were made."""
+"""Executor tasks that start in creation order."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ if TYPE_CHECKING:
 
 
 class OrderedTasks:
-    """The executor of Jazzy runs its newest task first, so each task takes the oldest work."""
+    """FIFO task queue, needed because Jazzy's executor runs its newest task first."""
 
     def __init__(self) -> None:
         self._waiting: deque[Callable[[], object]] = deque()
 
     def create(self, executor: Executor, work: Callable[..., object], *arguments: Any) -> None:
-        """Have a function called in an executor; from any thread."""
+        """Schedule a function on an executor; thread-safe."""
         self._waiting.append(partial(work, *arguments))
         executor.create_task(self._next)
 

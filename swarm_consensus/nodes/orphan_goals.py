@@ -13,16 +13,16 @@ from rclpy.node import Node
 from swarm_consensus.nodes.action_client import ActionClient, goal_id
 from swarm_consensus.runtime.goal_journal import GoalJournal
 
-# A server that stays undiscovered for this long is taken to be down.
+# A server that is not discovered within this time is considered down.
 DISCOVERY_S = 10.0
 RETRY_S, RETRY_LONGEST_S = 0.5, 8.0
 
 
 class OrphanCanceller:
     """
-    The orphans of one journal; `sweep` runs in the executor.
+    Cancels the orphaned goals of one journal; `sweep` runs in the executor.
 
-    :param clients: by the name of their action.
+    :param clients: action clients by action name.
     """
 
     def __init__(
@@ -36,7 +36,7 @@ class OrphanCanceller:
         self._retries: dict[bytes, tuple[float, float]] = {}
 
     def sweep(self) -> None:
-        """Cancel each orphan, and ask for its result, which proves its end."""
+        """Cancel each orphan and request its result, which confirms that it finished."""
         now, orphans, absent = time.monotonic(), self.journal.orphans(), {}
         self._retries = {goal: due for goal, due in self._retries.items() if goal in orphans}
         for goal, action in orphans.items():
@@ -61,7 +61,7 @@ class OrphanCanceller:
         self.journal.set_unserved({name for name, at in absent.items() if now - at > DISCOVERY_S})
 
     def close(self, goal: bytes, _result: Any = None) -> None:
-        """Forget a goal that has ended. A file that stays behind costs one needless cancel."""
+        """Remove a finished goal. A leftover file only causes one redundant cancel."""
         try:
             self.journal.close(goal)
         except OSError as error:
@@ -69,7 +69,7 @@ class OrphanCanceller:
 
     def accepted_late(self, goal: bytes, action: str, handle: Any) -> None:
         """Cancel a goal that was accepted after its step had ended."""
-        # A sweep may have overtaken the goal, and have been told that it is unknown.
+        # A sweep's cancel request may have overtaken the goal, and failed as unknown.
         handle.cancel_goal_async()
         try:
             self.journal.open(goal, action)

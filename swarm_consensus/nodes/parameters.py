@@ -1,9 +1,9 @@
 """
 Turns declared parameters (composition.parameter.Parameter) into ROS parameters of a node.
 
-Rules: what a user gave is checked by composition.value_check, so that file and service get the
-same answer in the same words; a change by service is checked whole before any of it is applied;
-a parameter that is not tunable can change only while the node is unconfigured, if at all.
+composition.value_check validates user values, so files and services produce the same errors. A
+change by service is fully validated before any of it is applied. A parameter that is not tunable
+can change only while the node is unconfigured, if at all.
 """
 
 from __future__ import annotations
@@ -41,15 +41,14 @@ FOREIGN_PREFIX = 'qos_overrides.'
 
 class NodeParameters:
     """
-    The declared parameters of one node and their present values.
+    The declared parameters of one node and their current values.
 
-    :param node: the node, made but not spinning yet.
-    :param check: given the values as they would be after a change by service; returns why they
-        will not do together, or ''.
-    :param changed: called with the changed values, after they are in force.
-    :param frozen: whether parameters that are not tunable may not change now. None: never, and
-        they are marked read-only. Give the lifecycle's "is configured" to let a cleaned-up node
-        take new values.
+    :param node: the node, created but not yet spinning.
+    :param check: validates the values that a change by service would produce; returns an error
+        message or ''.
+    :param changed: called with the changed values after they are applied.
+    :param frozen: returns whether non-tunable parameters are locked now; None makes them
+        permanently read-only. Pass the lifecycle's "is configured" to allow changes after cleanup.
     """
 
     def __init__(
@@ -67,8 +66,8 @@ class NodeParameters:
         self._frozen = frozen
         self._declared: dict[str, Parameter] = {}
         self._declaring = False
-        # What the user gave, by file and command line. rclpy keeps it here and has no public way
-        # to it that bears an empty list and tells which names nobody declared.
+        # User overrides from files and the command line. rclpy has no public API for them that
+        # handles empty lists and exposes undeclared names.
         self._given: dict[str, RosParameter] = node._parameter_overrides
         self._places = GivenParameters(node.get_fully_qualified_name(), sys.argv)
         node.add_pre_set_parameters_callback(self._before_set)
@@ -76,18 +75,18 @@ class NodeParameters:
         node.add_post_set_parameters_callback(self._after_set)
 
     def is_given(self, name: str) -> bool:
-        """Whether the user gave a parameter, by file or command line, be it declared or not."""
+        """Return whether a file or the command line sets a parameter, declared or not."""
         return name in self._given
 
     def declare(self, parameters: Iterable[Parameter]) -> dict[str, Value]:
         """
-        Declare parameters with descriptor, range and type, and take the user's values.
+        Declare parameters with descriptor, range and type, and apply the user's values.
 
-        May be called again: for parameters whose names depend on values declared before, and for
-        the same ones when a node is configured once more, where it gives their present values.
+        It may be called again for parameters whose names depend on earlier values, or on
+        reconfiguration, when it returns the current values.
 
         :return: values of exactly these parameters, by name.
-        :raises StartError: with a sentence for every value that is missing or wrong.
+        :raises StartError: values are missing or invalid; the message lists each one.
         """
         values: dict[str, Value] = {}
         errors = []
@@ -107,7 +106,7 @@ class NodeParameters:
         return values
 
     def unknown(self) -> dict[str, str]:
-        """Names that the user gave and nobody declared -> the name that was perhaps meant."""
+        """Map each undeclared name that the user set to the closest declared name."""
         return {
             name: next(iter(difflib.get_close_matches(name, self._declared, 1, 0.7)), '')
             for name in self._given
@@ -117,7 +116,7 @@ class NodeParameters:
         }
 
     def warn_of_unknown(self) -> None:
-        """Say which given parameters have no effect; call it when all are declared."""
+        """Warn about unknown parameters; call this after all are declared."""
         for name, meant in self.unknown().items():
             hint = f'; did you mean {meant}?' if meant else ''
             self._node.get_logger().warning(f'unknown parameter {name} has no effect{hint}')
@@ -140,15 +139,15 @@ class NodeParameters:
         try:
             self._node.declare_parameter(
                 parameter.name,
-                # An empty list says nothing of its type to rclpy, so it is declared by type.
+                # rclpy cannot infer the type of an empty list, so declare it by type.
                 LISTS[element_type(parameter)] if value == [] else value,
                 self._descriptor(parameter),
                 ignore_override=True,
             )
             if value == []:
-                # That leaves it unset, and a service that is asked for a parameter which is unset
-                # answers for none: `ros2 param dump` would print nothing. rclpy has no public way
-                # to set one that is read-only.
+                # Declaring by type leaves the parameter unset, and a request that includes an unset
+                # parameter returns no values, so `ros2 param dump` would print nothing. rclpy has
+                # no public way to set a read-only parameter.
                 kind = LISTS[element_type(parameter)]
                 self._node._parameters[parameter.name] = RosParameter(parameter.name, kind, [])
         finally:
@@ -183,7 +182,8 @@ class NodeParameters:
         return descriptor
 
     def _before_set(self, changes: list[RosParameter]) -> list[RosParameter]:
-        # rclpy refuses another type before anybody is asked, and `ros2 param set` makes 2 of 2.
+        # `ros2 param set` sends 2 as an integer, and rclpy rejects a type mismatch before
+        # validation callbacks run.
         return [self._with_fractions(change) for change in changes]
 
     def _with_fractions(self, change: RosParameter) -> RosParameter:
@@ -203,7 +203,7 @@ class NodeParameters:
         for change in changes:
             parameter = self._declared.get(change.name)
             if parameter is None:
-                continue  # rclpy's own
+                continue  # declared by rclpy itself
             if not parameter.tunable and (self._frozen is None or self._frozen()):
                 how = (
                     'restart the node with the new value'

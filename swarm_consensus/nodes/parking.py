@@ -1,5 +1,5 @@
 """
-Coroutines that are parked until what they await is done.
+Parking of coroutines until the future they await is done.
 
 Each step of a coroutine is a task of the executor. The next step is scheduled when the awaited
 future, which yields itself, is done. This is used with every version of rclpy:
@@ -8,7 +8,7 @@ future, which yields itself, is done. This is used with every version of rclpy:
   a whole core and Python's global lock, which delays the thread of the runtime.
 - Later versions park coroutines, but 7.1.11 and 9.1.5 lose an exception raised after an `await`.
 
-Rules: only what rclpy offers to everybody, `create_task`, `add_done_callback`, `send_response`.
+It uses only public rclpy API: `create_task`, `add_done_callback` and `send_response`.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 T = TypeVar('T')
 
 
-# Future is a generic class only from Kilted on.
+# Future is generic only in Kilted and later.
 class YieldingFuture(Future, Generic[T]):
     """A future whose waiters are parked; it may be set from any thread."""
 
@@ -47,7 +47,7 @@ class YieldingFuture(Future, Generic[T]):
 
 class ImmediateFuture(YieldingFuture[T]):
     """
-    A future whose waiters go on at once, in the thread that sets it.
+    A future whose waiters resume immediately, in the thread that sets it.
 
     That saves the way through the executor, for those who do little then, and may in any thread.
     """
@@ -55,13 +55,13 @@ class ImmediateFuture(YieldingFuture[T]):
 
 class ParkedTask(Future, Generic[T]):
     """
-    A coroutine that an executor runs in steps; done with what it returns or raises.
+    A coroutine that an executor runs in steps; a future of its result.
 
-    Calling it is one step, and what the coroutine raises is raised there too, as executors expect.
+    Each call runs one step and re-raises any exception, as executors expect.
 
-    :param coroutine: may await futures that yield themselves. For others, which yield None, it is
-        resumed again and again.
-    :param executor: gets a task for each step but the first.
+    :param coroutine: coroutine to run. It is parked on futures that yield themselves, and
+        busy-polled on those that yield None.
+    :param executor: runs each step after the first as a task.
     """
 
     def __init__(self, coroutine: Coroutine[Any, None, T], executor: Executor) -> None:
@@ -81,11 +81,11 @@ class ParkedTask(Future, Generic[T]):
             self.set_result(end.value)
         except Exception as error:
             self.set_exception(error)
-            # It is told here; else rclpy would say that nobody has asked for it.
+            # Mark the exception as retrieved, or rclpy would report that it never was.
             self.exception()
             raise
         else:
-            # The next step may begin before this one has returned.
+            # The next step may start before this one returns.
             self._running = False
             if isinstance(awaited, Future):
                 awaited.add_done_callback(self._go_on)
@@ -113,7 +113,7 @@ class ParkedTask(Future, Generic[T]):
         return self._running
 
     def cancel(self) -> None:
-        """End the coroutine where it awaits; from the thread of the executor."""
+        """Close the coroutine at its current await; call from the executor thread."""
         if self.done() or self.cancelled():
             return
         super().cancel()
@@ -122,14 +122,14 @@ class ParkedTask(Future, Generic[T]):
 
 
 class _Parking:
-    """What makes an executor of rclpy park the coroutines that it is given as tasks."""
+    """Mixin that makes an rclpy executor park its coroutine tasks."""
 
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
         self._parked: weakref.WeakSet[ParkedTask[Any]] = weakref.WeakSet()
 
     def create_task(self, callback: Any, *args: Any, **kwargs: Any) -> ParkedTask[Any]:
-        """Have a function or a coroutine run; from any thread."""
+        """Schedule a function or coroutine; thread-safe."""
         if isinstance(callback, ParkedTask):
             task = callback
         else:
@@ -143,13 +143,13 @@ class _Parking:
         return task
 
     def begin(self, coroutine: Coroutine[Any, None, Any]) -> None:
-        """Have a coroutine run, its first step at once; from a callback of the executor."""
+        """Start a coroutine and run its first step now; call from an executor callback."""
         task = ParkedTask(coroutine, cast('Executor', self))
         self._parked.add(task)
         task()
 
     def shutdown(self, *args: Any, **kwargs: Any) -> bool:
-        """Stop, and end the coroutines that still wait."""
+        """Shut down and cancel the coroutines that are still waiting."""
         ended: bool = cast('Executor', super()).shutdown(*args, **kwargs)
         for task in tuple(self._parked):
             task.cancel()
@@ -168,12 +168,12 @@ def _raise(error: Exception) -> None:
 
 
 def parking_events_executor(context: Context) -> Executor:
-    """Return an EventsExecutor of Kilted that parks."""
+    """Return a Kilted EventsExecutor that parks coroutines."""
 
     class ParkingEventsExecutor(_Parking, rclpy_implementation.EventsExecutor):
         pass
 
-    # As rclpy.experimental does: traces of crashes in native code, and an end with the context.
+    # Like rclpy.experimental, dump tracebacks on native crashes and stop with the context.
     with suppress(AttributeError, OSError, RuntimeError, ValueError):
         # This fails if stderr is closed or has no file descriptor, as in some notebooks.
         faulthandler.enable()
@@ -183,7 +183,7 @@ def parking_events_executor(context: Context) -> Executor:
 
 
 def parking_single_executor(context: Context | None) -> Executor:
-    """Return a SingleThreadedExecutor that parks."""
+    """Return a SingleThreadedExecutor that parks coroutines."""
     from rclpy.executors import SingleThreadedExecutor
 
     class ParkingSingleThreadedExecutor(_Parking, SingleThreadedExecutor):
@@ -194,9 +194,9 @@ def parking_single_executor(context: Context | None) -> Executor:
 
 class _Coming:
     """
-    Stands for the response of a service that is still being made.
+    Placeholder for a pending service response.
 
-    :ivar answer: coroutine that returns it.
+    :ivar answer: coroutine that returns the response.
     """
 
     __slots__ = ('answer',)
@@ -207,13 +207,13 @@ class _Coming:
 
 def park_service(service: Service, node: Node) -> None:
     """
-    Have a service answer when its callback is done, while the executor does other things.
+    Make a service respond when its callback finishes, without blocking the executor.
 
-    Without this its coroutine would be a task that the executor makes by itself. Its callback group
-    is free meanwhile.
+    Otherwise the executor would create its own task for the coroutine. The callback group is free
+    while the callback waits.
 
-    :param service: its callback is a coroutine function.
-    :param node: of the service.
+    :param service: service whose callback is a coroutine function.
+    :param node: node that owns the service.
     """
     callback: Callable[[Any, Any], Coroutine[Any, None, Any]] = service.callback
     send: Callable[[Any, Any], object] = service.send_response
@@ -223,7 +223,7 @@ def park_service(service: Service, node: Node) -> None:
         try:
             send(response, header)
         except InvalidHandle:
-            # The node was shut down meanwhile; the one who asked sees the service go.
+            # The node was shut down in the meantime; the caller sees the service disappear.
             node.get_logger().debug(f'{service.srv_name} is gone before its answer')
 
     def respond(response: Any, header: Any) -> None:

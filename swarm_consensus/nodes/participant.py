@@ -1,10 +1,10 @@
 """
 Destroys the last node of a context, and with it the DDS participant, without a deadlock.
 
-rmw_fastrtps first removes the listener of the participant, and waits without a time limit for a
-discovery callback that is running. In the Fast DDS of the ROS wheels that limit overflows, and the
-wait spins with the mutex that the callback needs to return. Python's global lock is held
-meanwhile, so the whole process stands still. A wait with a limit works, so that comes first.
+rmw_fastrtps first removes the participant's listener and waits without a timeout for any running
+discovery callback. In the Fast DDS of the ROS wheels that timeout overflows, and the wait spins on
+the mutex that the callback needs. It also holds the GIL, so the whole process hangs. A finite
+timeout works, so this module removes the listener that way first.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ import os
 from rclpy.exceptions import InvalidHandle
 from rclpy.node import Node
 
-# A callback takes microseconds; after this the middleware waits on by itself.
+# A callback takes microseconds; after this timeout the middleware's own wait takes over.
 CALLBACK_S_MAX = 60
-# Public functions of C++. The names hold the types of their arguments, so a release that changes
-# those is left alone. Fast DDS 2 and 3 have the same.
+# Mangled names of public C++ functions, the same in Fast DDS 2 and 3. They encode the argument
+# types, so a release that changes those is skipped.
 _GET_PARTICIPANT = '_ZN16rmw_fastrtps_cpp22get_domain_participantEP10rmw_node_s'
 _SET_LISTENER = (
     '_ZN8eprosima7fastdds3dds17DomainParticipant12set_listenerEPNS1_25DomainParticipantListenerE'
     'NSt6chrono8durationIlSt5ratioILl1ELl1EEEE'
 )
 _GET = ctypes.CFUNCTYPE(ctypes.c_void_p, ctypes.c_void_p)
-# Fast DDS 2 returns its code as a class, which is trivial and comes back in a register too.
+# Fast DDS 2 returns its code as a trivial class, which is also passed in a register.
 _SET = ctypes.CFUNCTYPE(None, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_long)
 
 
 def destroy_last_node(node: Node) -> None:
-    """Destroy a node; other nodes of its context learn no more of the graph."""
+    """Destroy a node; other nodes in its context stop receiving graph updates."""
     set_listener(node, None)
     node.destroy_node()
 
@@ -39,8 +39,8 @@ def set_listener(node: Node, listener: int | None) -> bool:
     """
     Replace the listener of a node's participant, once no callback runs.
 
-    :param listener: the address of a `DomainParticipantListener`; None: no listener.
-    :return: False with another middleware than Fast DDS, or if the node is destroyed already.
+    :param listener: address of a `DomainParticipantListener`; None removes the listener.
+    :return: False if the middleware is not Fast DDS or the node is already destroyed.
     """
     try:
         rcl = ctypes.CDLL('librcl.so', os.RTLD_NOLOAD)

@@ -1,4 +1,4 @@
-"""What nodes say of detections that they could not use, on /diagnostics and in the log."""
+"""Reporting of unusable detections on /diagnostics and in the ROS log."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ REMINDER_S = 300.0
 
 class PerceptionDiagnostics:
     """
-    Reports from time to time what has happened since the last report.
+    Periodic report of the problems since the previous report.
 
     :param subject: `tracks` or `places`.
-    :param detections: those that could not be used.
-    :param others: what else could not be: transforms, poses, calibrations.
-    :param unseen: detections of which nothing more is known; nothing is wrong with them.
+    :param detections: problems with unusable detections.
+    :param others: problems with transforms, poses and calibrations.
+    :param unseen: valid detections that could not be located.
     """
 
     def __init__(
@@ -46,11 +46,11 @@ class PerceptionDiagnostics:
         self, used: int, values: Mapping[str, object], silent: Sequence[str] = (), warning: str = ''
     ) -> DiagnosticArray:
         """
-        Return the message to publish, and log what is new in it.
+        Return the diagnostics message and log any new problems.
 
-        :param used: how many detections could be used so far.
-        :param silent: resolved names of the topics on which no message has come yet.
-        :param warning: a lasting reason to doubt the results.
+        :param used: total number of detections used so far.
+        :param silent: resolved names of the topics that have received no message yet.
+        :param warning: a persistent warning about the results.
         """
         newly_used, self._used = used - self._used, used
         refused, reasons = self._new(self._detections)
@@ -69,7 +69,8 @@ class PerceptionDiagnostics:
         elif warning:
             level, text = DiagnosticStatus.WARN, warning
         elif silent:
-            # No warning: a robot may have no detector, and boxes that lack data are errors above.
+            # Not a warning: a robot may have no detector, and boxes that lack data are already
+            # errors.
             text += f'; nothing came on {", ".join(silent)}'
         self._say({**reasons, **others, **({'warning': warning} if warning else {})})
         if silent:
@@ -93,7 +94,7 @@ class PerceptionDiagnostics:
         return array
 
     def _new(self, problems: Problems) -> tuple[int, dict[str, str]]:
-        """Return how many there are more than at the last report, and the reasons by counter."""
+        """Return the number of new problems since the last report, and reasons by counter."""
         before = self._before.setdefault(id(problems), {})
         new = {
             counter: count - before.get(counter, 0)

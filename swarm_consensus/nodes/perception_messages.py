@@ -1,9 +1,8 @@
 """
-Messages about things and frames, by their bytes: detections, transforms, poses with a covariance,
-depth pictures and scans.
+Direct CDR access to detections, transforms, poses with covariance, depth images and scans.
 
-They come tens of times a second, with dozens of parts or a megabyte, and message objects of them
-would cost more than all that is done with them here.
+These messages arrive tens of times per second and have dozens of elements or a megabyte of data.
+Creating message objects would cost more than all the processing here.
 """
 
 from __future__ import annotations
@@ -30,25 +29,25 @@ Floats = NDArray[np.float64]
 POSE, PLACE = 7 + 36, 3
 # Centre, orientation and size of a box.
 BOX = 7 + 3
-# How far a place may be outside of its box: less than a box in pixels is off.
+# How far a position may lie outside its box; boxes given in pixels exceed this.
 BESIDE_M = 0.1
-# Of an orientation that nobody knows: the variance of an angle that may be any.
+# Variance of an unknown orientation, that is, of a uniformly distributed angle.
 ANY_TURN = math.pi**2 / 3.0
-# Labels that are less probable are left out.
+# Labels with a lower probability are omitted.
 LABEL_MIN = 0.01
 AS_IT_IS: Quaternion = (0.0, 0.0, 0.0, 1.0)
-# An empty string, filled up so that the next detection begins at a multiple of 8.
+# An empty string, padded so that the next detection starts at a multiple of 8.
 _NO_ID = struct.pack('<I4x', 1)
 
 
 @value
 class Things:
     """
-    What goes into a Detection3DArray, a row for each thing.
+    Contents of a Detection3DArray, with one row per object.
 
-    :param names: '' where things have none.
-    :param covariances: of the positions, [things, 3, 3].
-    :param turn: of all boxes, from their axes to the frame.
+    :param names: object names; '' for unnamed objects.
+    :param covariances: position covariances, [objects, 3, 3].
+    :param turn: rotation of all boxes, from box axes to the frame.
     """
 
     frame: str
@@ -73,7 +72,7 @@ class Step:
 
 
 def _array(stamp_ns: int, frame: str, count: int) -> tuple[CdrWriter, bytes]:
-    """Begin an array of detections; also returns its header, which each of them repeats."""
+    """Start a detection array; return the writer and the header each detection repeats."""
     writer = CdrWriter()
     writer.stamp_ns(stamp_ns)
     writer.text(frame)
@@ -86,7 +85,7 @@ def boxes_to_serialized(
     stamp_ns: int, frame: str, corners: Floats, scores: Floats, labels: Sequence[str]
 ) -> bytes:
     """
-    Return the Detection2DArray of a picture.
+    Return the serialized Detection2DArray for an image.
 
     :param corners: left, top, right and bottom in px, [n, 4].
     :param labels: the `class_id` of each box.
@@ -109,7 +108,7 @@ def boxes_to_serialized(
 
 @lru_cache(maxsize=4096)
 def _one_label(label: str, at: int) -> bytes:
-    """Return a list of one hypothesis up to its score, so many bytes behind a multiple of 8."""
+    """Serialize a one-hypothesis list up to its score, at offset `at` modulo 8."""
     writer = CdrWriter()
     writer.block(bytes(at))
     writer.number('I', 4, 1)
@@ -119,7 +118,7 @@ def _one_label(label: str, at: int) -> bytes:
 
 
 def things_to_serialized(things: Things) -> bytes:
-    """Return the message that says where things are."""
+    """Serialize objects as a Detection3DArray."""
     writer, header = _array(things.stamp_ns, things.frame, len(things.names))
     poses = np.zeros((len(things.names), 1 + POSE))
     poses[:, 1:4] = things.positions
@@ -144,7 +143,7 @@ def things_to_serialized(things: Things) -> bytes:
 
 
 def tracks_to_serialized(known: FrameTracks) -> bytes:
-    """Return the message that tells of tracks: a score is that there is such a thing, and it is."""
+    """Serialize tracks; each score is the existence times the label probability."""
     tracks = known.tracks
     shares = np.exp(tracks.log_beliefs)
     order = np.argsort(-shares, axis=1, kind='stable')
@@ -171,11 +170,12 @@ def tracks_to_serialized(known: FrameTracks) -> bytes:
 
 def look_from_serialized(data: bytes) -> Look:
     """
-    Return what a Detection3DArray says.
+    Parse a serialized Detection3DArray.
 
-    A place is that of the best hypothesis. Some drivers give only the box, others its pixels.
+    Positions come from the best hypothesis. Some drivers fill only the box; others give it in
+    pixels.
 
-    :raises PerceptionError: it is no such message.
+    :raises PerceptionError: the data is not a valid Detection3DArray.
     """
     reader = _reader(data)
     poses, boxes, scores = [], [], []
@@ -209,7 +209,7 @@ def look_from_serialized(data: bytes) -> Look:
     positions[only_box] = middles[only_box]
     turns, sizes = matrices(box_rows[:, PLACE:7]), box_rows[:, 7:]
     beside = np.abs(((positions - middles)[:, None] @ turns)[:, 0])
-    # Written so that nan is no size.
+    # The comparison also rejects NaN sizes.
     within = np.all((beside <= sizes / 2.0 + BESIDE_M) & np.isfinite(sizes), axis=1, keepdims=True)
     sizes = np.where(within, np.maximum(sizes, 0.0), 0.0)
     return Look(frame, stamp_ns, positions, covariances, scores, sizes, turns)
@@ -219,7 +219,7 @@ def steps_from_serialized(data: bytes) -> list[Step]:
     """
     Return the transforms of a TFMessage.
 
-    :raises PerceptionError: it is no such message.
+    :raises PerceptionError: the data is not a valid Detection3DArray.
     """
     reader = _reader(data)
     steps = []
@@ -236,10 +236,10 @@ def steps_from_serialized(data: bytes) -> list[Step]:
 
 def pose_covariance_from_serialized(data: bytes, *, odometry: bool) -> tuple[str, Floats]:
     """
-    Return frame and covariance, shape (6, 6), of a pose.
+    Return the frame and the (6, 6) covariance of a pose.
 
-    :param odometry: whether it is a nav_msgs/Odometry, and not a PoseWithCovarianceStamped.
-    :raises PerceptionError: it is no such message.
+    :param odometry: True for nav_msgs/Odometry, False for PoseWithCovarianceStamped.
+    :raises PerceptionError: the data is not a valid Detection3DArray.
     """
     reader = _reader(data)
     try:
@@ -254,9 +254,9 @@ def pose_covariance_from_serialized(data: bytes, *, odometry: bool) -> tuple[str
 
 def header_from_serialized(data: bytes) -> tuple[int, str]:
     """
-    Return stamp and frame of any message that begins with a std_msgs/Header.
+    Return the stamp and frame of any message that starts with a std_msgs/Header.
 
-    :raises PerceptionError: it is no such message.
+    :raises PerceptionError: the data is not a valid Detection3DArray.
     """
     reader = _reader(data)
     try:
@@ -267,9 +267,9 @@ def header_from_serialized(data: bytes) -> tuple[int, str]:
 
 def depth_from_serialized(data: bytes) -> DepthPicture:
     """
-    Return the depth picture in a sensor_msgs/Image.
+    Return the depth image in a sensor_msgs/Image.
 
-    :raises PerceptionError: it is none.
+    :raises PerceptionError: the data is not a valid depth image.
     """
     reader = _reader(data)
     try:
@@ -293,9 +293,9 @@ def depth_from_serialized(data: bytes) -> DepthPicture:
 
 def scan_from_serialized(data: bytes) -> Floats:
     """
-    Return what a sensor_msgs/LaserScan met, in its own frame, shape (n, 3).
+    Return the points of a sensor_msgs/LaserScan in its own frame, shape (n, 3).
 
-    :raises PerceptionError: it is none.
+    :raises PerceptionError: the data is not a valid depth image.
     """
     reader = _reader(data)
     try:

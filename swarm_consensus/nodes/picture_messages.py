@@ -1,4 +1,4 @@
-"""The pixels of a picture that came as bytes."""
+"""Pixel access to serialized image messages."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ PIXELS_MAX = 50_000_000
 
 def pixels_from_serialized(kind: type, data: bytes) -> Pixels:
     """
-    Return the picture of an Image or CompressedImage.
+    Return the pixels of a serialized Image or CompressedImage.
 
-    :raises FrameError: it is none that can be read.
+    :raises FrameError: the image cannot be decoded.
     """
     message = deserialize_message(data, kind)
     if kind is CompressedImage:

@@ -1,8 +1,8 @@
 """
-Where the things are that a detector finds: from boxes in pictures to `detections_3d`.
+3D positions of detected objects: from image boxes to `detections_3d`.
 
-inference_node makes a `PlaceTopics` where its parameter `places` asks for it, and hands it what was
-found. That happens in the thread of the model; the rest in the executor.
+inference_node creates a `PlaceTopics` if its `places` parameter is set, and passes it the
+detections from the model thread. Everything else runs in the executor.
 """
 
 from __future__ import annotations
@@ -60,9 +60,9 @@ from swarm_consensus.perception.rigid import quaternion
 
 DETECTIONS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 DIAGNOSTICS_DEPTH = 10
-DEPTH = 2  # of the queue for measurements
+DEPTH = 2  # queue depth for measurements
 PERIOD_S = 1.0
-# The message types that each way takes, with their readers.
+# Accepted message types and their readers, by locating method.
 READERS: dict[Way, dict[type, Callable[[bytes], Any]]] = {
     Way.DEPTH: {Image: depth_from_serialized, CompressedImage: compressed_depth_from_serialized},
     Way.SCAN: {LaserScan: scan_from_serialized},
@@ -105,7 +105,7 @@ class PlaceTopics:
         self._locating = Locating(settings)
         self._destroyed = False
         self._tasks = OrderedTasks()
-        # Of what is no detection: transforms, calibrations.
+        # Problems with transforms and calibrations, as opposed to detections.
         self._problems = Problems()
         self._group = MutuallyExclusiveCallbackGroup()
         self._subscriptions: list[Any] = []
@@ -156,7 +156,7 @@ class PlaceTopics:
         self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
 
     def expect(self, frame_id: str, stamp_ns: int) -> None:
-        """Keep the data that belongs to the image on which the model starts; for any thread."""
+        """Retain the data for the image that the model is starting on; thread-safe."""
         self._in_executor(lambda: self._locating.expect(frame_id, stamp_ns))
 
     def locate(
@@ -169,12 +169,12 @@ class PlaceTopics:
         labels: Sequence[str],
     ) -> None:
         """
-        Take what was found in a picture; for any thread.
+        Queue the detections of one image for locating; thread-safe.
 
-        :param frame_id: of the camera.
-        :param boxes: left, top, right and bottom in px of the picture, [n, 4].
+        :param frame_id: camera frame.
+        :param boxes: left, top, right and bottom in image pixels, [n, 4].
         :param scores: 0 to 1, [n].
-        :param classes: index of the label of each, [n].
+        :param classes: label index of each box, [n].
         """
         found = Boxes(
             frame_id,

@@ -1,4 +1,4 @@
-"""Compressed depth images and point clouds, from the bytes of their messages."""
+"""Decoding of serialized compressed depth images and point clouds."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
     """
     Return the depth in a sensor_msgs/CompressedImage: `compressedDepth`, or a plain 16-bit PNG.
 
-    :raises PerceptionError: it has none, or cannot be decoded.
+    :raises PerceptionError: the message is not a depth image or cannot be decoded.
     """
     try:
         reader = _after_header(data)
@@ -30,7 +30,7 @@ def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
         payload = bytes(_octets(reader, data))
     except (KeyError, struct.error, ValueError):
         raise PerceptionError('bad_depth', 'the depth message is no CompressedImage') from None
-    # As in "16UC1; compressedDepth rvl". Older versions name no codec, and use PNG.
+    # Example: "16UC1; compressedDepth rvl". Older versions name no codec and use PNG.
     encoding, _, transport = (each.strip() for each in form.partition(';'))
     if payload.startswith(PNG_SIGNATURE) and encoding != '32FC1':
         return DepthPicture(_decode_png(payload), DEPTH_ENCODINGS['16UC1'][1])
@@ -52,7 +52,7 @@ def cloud_from_serialized(data: bytes) -> NDArray[np.float64]:
     """
     Return the valid points of a sensor_msgs/PointCloud2 in its own frame, shape (n, 3).
 
-    :raises PerceptionError: it is invalid.
+    :raises PerceptionError: the message is invalid.
     """
     try:
         reader = _after_header(data)

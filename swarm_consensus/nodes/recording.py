@@ -1,4 +1,4 @@
-"""Between the parameters of consensus_node and recordings: what is recorded, and its replay."""
+"""Setup of recording and replay from the parameters of consensus_node."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from swarm_consensus.recording.replay import Begun
     from swarm_consensus.runtime.driver import Steppable
 
-# Beside the parameters in a recording: of each mission a number of its code, which a replay runs
-# again, and which activities there were. These are not run again: how they ended is recorded.
+# Recorded in addition to the parameters: a code fingerprint per mission, which a replay reruns, and
+# the activity names. Activities are not rerun; their results are recorded.
 CODES = 'mission_codes'
 ACTIVITIES = 'activity_names'
-# The newest format that the recorded robot knew. Its replay must announce the same one.
+# The newest format that the recorded robot supported. A replay must announce the same one.
 KNOWN_FORMAT = 'known_format'
 # The settings that recordings of release 0.2 lack.
 _ADDED: Mapping[str, Any] = {
@@ -38,15 +38,15 @@ _ADDED: Mapping[str, Any] = {
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
     """
-    Return where this robot is to be recorded; None: it is not.
+    Return the recording directory, or None if recording is disabled.
 
-    :raises ValueError: it cannot be, with what to change.
+    :raises ValueError: recording is not possible; the message explains the fix.
     """
     folder = str(values['record'])
     if not folder:
         return None
     if values['models']:
-        # What is in their files is not in the recording.
+        # The recording would not contain the model files.
         raise ValueError('record: a robot with models cannot be recorded; leave out one of them')
     try:
         import mcap  # noqa: F401
@@ -64,7 +64,7 @@ def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
 
 
 def code_of(registry: Registry | None) -> dict[str, Any]:
-    """Return what a recording holds of the code of missions and activities, as plain data."""
+    """Return the mission fingerprints and activity names to record, as plain data."""
     if registry is None:
         return {}
     return {
@@ -79,9 +79,9 @@ def code_of(registry: Registry | None) -> dict[str, Any]:
 
 def registry_from(settings: Mapping[str, Any]) -> Registry:
     """
-    Return the missions of a recorded robot, and its activities by their names alone.
+    Rebuild a recorded robot's registry, with stubs for its activities.
 
-    :raises ValueError: the code of a mission is not there, or it is not that one.
+    :raises ValueError: a mission's code is missing or differs from the recorded code.
     """
     registry = Registry()
     for entry in settings['missions']:
@@ -113,11 +113,11 @@ def recorded(
     make: Make,
 ) -> Steppable:
     """
-    Return a runtime that is recorded in a file of its own in the folder.
+    Return a runtime that is recorded to its own file in `folder`.
 
-    :raises OSError: the file cannot be made.
+    :raises OSError: the file cannot be created.
     """
-    # Only robots that are recorded need what writes it.
+    # Imported lazily, because only recorded robots need the recorder.
     from swarm_consensus.recording.recorder import RecordedRuntime, file_of
 
     robot = str(settings['robot'])
@@ -134,12 +134,12 @@ def recorded(
 
 def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     """
-    Return what makes the runtime of a recorded robot again.
+    Return a factory that recreates the runtime of a recorded robot.
 
-    :param keys_folder: with the keys of the robot; None: where they were.
+    :param keys_folder: directory with the robot's keys; None uses the recorded path.
     :raises OtherRelease: settings are missing.
-    :raises ValueError: the settings are those of no robot of this version.
-    :raises KeysError: the keys are not there, or not those.
+    :raises ValueError: the settings are invalid in this version.
+    :raises KeysError: the keys are missing or do not match.
     """
     from swarm_consensus.recording.replay import OtherRelease
 

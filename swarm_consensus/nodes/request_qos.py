@@ -1,11 +1,11 @@
-"""How requests and answers of services are kept until somebody takes them."""
+"""QoS for service requests and responses."""
 
 from __future__ import annotations
 
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 
-# A burst of requests comes faster than a busy node takes them. What falls out of the history is
-# asked again by the client only a second later, and by others never; ROS has room for 10.
+# Bursts can outpace a busy node, and the ROS default depth is 10. Our client retries a dropped
+# request only after a second, and other clients never do.
 REQUESTS_DEPTH = 1000
 
 REQUESTS = QoSProfile(

@@ -1,7 +1,7 @@
 """
-From a swarm.yaml to the settings of its robots where no node declares parameters: in one process.
+Robot settings from swarm.yaml, for swarms that run in one process without nodes.
 
-What a node would be started with (`compose`) goes through the same checks as in the node. Needs no
+The launch parameters (`compose`) pass the same checks as in the node. This module does not need
 ROS.
 """
 
@@ -21,17 +21,17 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.transport.keys import Keys
 
-# A ROS action as an activity (docs/missions.md).
+# Prefix of activities that are ROS actions (docs/missions.md).
 ACTION = 'action:'
 
 
 @value
 class RobotSettings:
     """
-    What the runtime of one robot is made with.
+    Arguments for creating one robot's runtime.
 
-    :param keys: None: the swarm has none.
-    :param missions: the code of missions and activities that it has.
+    :param keys: the robot's keys; None if the swarm uses none.
+    :param missions: the robot's mission and activity code.
     """
 
     config: RuntimeConfig
@@ -41,10 +41,10 @@ class RobotSettings:
 
 def settings_of(swarm: Swarm) -> tuple[RobotSettings, ...]:
     """
-    Return the settings of all robots of a swarm and its guests, in their order.
+    Return the settings of all robots and guests of a swarm, in order.
 
-    :raises ValueError: what contradicts itself, or needs ROS, with what to change.
-    :raises KeysError: keys that cannot be used.
+    :raises ValueError: the settings are inconsistent or need ROS; the message explains the fix.
+    :raises KeysError: the keys are unusable.
     """
     return tuple(
         _robot(spec.parameters) for spec in compose(swarm) if spec.executable == CONSENSUS_NODE
@@ -53,9 +53,9 @@ def settings_of(swarm: Swarm) -> tuple[RobotSettings, ...]:
 
 def resized(swarm: Swarm, robots: int) -> Swarm:
     """
-    Return the swarm with so many robots: the first of the file, and more like its last one.
+    Resize a swarm by truncating its robot list or copying its last robot.
 
-    :raises ValueError: fewer than 1.
+    :raises ValueError: `robots` is less than 1.
     """
     if robots < 1:
         raise ValueError(f'a swarm has at least 1 robot, not {robots}')

@@ -1,9 +1,9 @@
 """
-Requests of ROS that wait for the runtime of consensus_node.
+Pending ROS requests to the runtime of consensus_node.
 
-Each has a key, by which its response finds whoever waits. The runtime responds in its own thread;
-whoever waits goes on in that of the executor, in the order of the responses. Requests that come by
-the thousand go on in the runtime's thread, as each change of threads costs more than all the rest.
+A key matches each response to its caller. The runtime responds in its own thread, and callers
+resume in the executor thread, in response order. High-rate requests resume in the runtime thread
+instead, because a thread switch would dominate their cost.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ TIMEOUT_S_MAX = 86_400.0
 
 
 def duration_ns(seconds: float) -> int:
-    """Return a duration of a request; what is no number or too long is cut to the bounds."""
+    """Convert a request timeout to ns, clamped to the valid range; NaN becomes 0."""
     if not seconds > 0.0:
         return 0
     return int(min(seconds, TIMEOUT_S_MAX) * 1e9)
 
 
 class RuntimeRequests:
-    """The requests that wait. For the executor's thread, but for `respond` and `in_turn`."""
+    """Pending requests. Only `respond` and `in_turn` may be used outside the executor."""
 
     def __init__(self, node: ManagedNode) -> None:
         self._node = node
@@ -41,11 +41,11 @@ class RuntimeRequests:
         self._scheduled = False
 
     def begin(self, driver: Driver) -> None:
-        """Take requests, at an activation."""
+        """Start accepting requests; called on activation."""
         self._driver = driver
 
     def end(self) -> None:
-        """Take no more requests; those that wait get None."""
+        """Stop accepting requests; pending ones return None."""
         self._driver = None
         self._take_turns()
         for key in tuple(self._waiting):
@@ -53,10 +53,10 @@ class RuntimeRequests:
 
     async def ask(self, request: Callable[[int], Input], *, at_once: bool = False) -> Any:
         """
-        Hand a request to the runtime and return its response; None: the node is not active.
+        Send a request to the runtime; return its response, or None if the node is inactive.
 
-        :param request: makes the request from its key.
-        :param at_once: return in the runtime's thread; it waits for what the caller does then.
+        :param request: builds the request from its key.
+        :param at_once: resume in the runtime thread, which is blocked while the caller runs.
         """
         driver = self._driver
         if driver is None:
@@ -67,22 +67,22 @@ class RuntimeRequests:
         return await future
 
     def cancel(self, key: int) -> None:
-        """Have whoever waits for a response get None."""
+        """Complete a pending request with None."""
         future = self._waiting.pop(key, None)
         if future is not None:
             future.set_result(None)
 
     def respond(self, response: Any) -> None:
-        """Hand a response to whoever waits for its `key`; for any thread."""
+        """Deliver a response to the request with the same `key`; thread-safe."""
         if isinstance(self._waiting.get(response.key), ImmediateFuture):
             self._respond(response)
         else:
             self.in_turn(self._respond, response)
 
     def in_turn(self, callback: Callable[[Any], object], output: Any) -> None:
-        """Call back in the executor's thread, behind all earlier responses; for any thread."""
+        """Run a callback in the executor thread after all earlier responses; thread-safe."""
         self._turns.append((callback, output))
-        # A task takes all turns that are there once it has begun, so one that has not is enough.
+        # A task drains the whole queue when it runs, so one scheduled task is enough.
         if not self._scheduled and self._node.executor is not None:
             self._scheduled = True
             self._node.executor.create_task(self._take_turns)

@@ -1,8 +1,8 @@
 """
 Copies fields by name between values, ROS messages and parameters. Needs no ROS.
 
-A caller names only the fields that differ. A field that nobody gives is an error, unless it is one
-of a value and has a default.
+The caller passes only the fields that differ. A missing field is an error, unless it belongs to a
+value class and has a default.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ T = TypeVar('T')
 
 
 def to_message(message: T, source: object, /, **others: object) -> T:
-    """Set all fields of a message, to `others` or else to those of `source`; return it."""
+    """Set each message field from `others`, or else from `source`; return the message."""
     for name in message.get_fields_and_field_types():  # type: ignore[attr-defined]
         found = others[name] if name in others else getattr(source, name)
         if isinstance(found, IntEnum):
@@ -33,9 +33,9 @@ def to_message(message: T, source: object, /, **others: object) -> T:
 
 def from_message(kind: Callable[..., T], message: object, /, **others: object) -> T:
     """
-    Return a value with the fields of a message, each in its declared type, and `others`.
+    Build a value from `others` and a message's fields, converted to their types.
 
-    :raises ValueError: a number, such as a status, that this version does not know.
+    :raises ValueError: an enum number, such as a status, is unknown to this version.
     """
     for name, read in _readers(kind):
         if name not in others and hasattr(message, name):
@@ -47,11 +47,11 @@ def from_parameters(
     kind: Callable[..., T], values: Mapping[str, Any], prefix: str = '', /, **others: object
 ) -> T:
     """
-    Return settings with the parameters of their names, and `others`.
+    Build settings from `others` and the parameters named like their fields.
 
     The field `tick_ns` takes the parameter `tick`, which is in seconds.
 
-    :param prefix: of the names of the parameters.
+    :param prefix: prefix of the parameter names.
     :raises KeyError: there is no parameter for a field.
     """
     for name, read in _readers(kind):
@@ -62,7 +62,7 @@ def from_parameters(
 
 
 def nanoseconds(seconds: float) -> int:
-    """Return a parameter in seconds as whole nanoseconds."""
+    """Convert seconds to whole nanoseconds."""
     return round(seconds * 1e9)
 
 
@@ -76,6 +76,6 @@ def _reader(hint: Any) -> Callable[[Any], object]:
     if get_origin(hint) is tuple:
         each = _reader(get_args(hint)[0])
         return lambda found: tuple(map(each, found))
-    # A number, text, bytes or an enum is made by its type.
+    # Numbers, strings, bytes and enums are converted by calling their type.
     read: Callable[[Any], object] = hint
     return partial(from_message, hint) if isinstance(hint, type) and is_dataclass(hint) else read

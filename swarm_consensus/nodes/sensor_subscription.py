@@ -1,11 +1,11 @@
 """
-The subscription to a sensor, as reliable as those who publish it.
+A sensor subscription that matches the reliability of its publishers.
 
-A best-effort subscription hears every publisher, but DDS loses most messages that do not fit into
-its buffers. A reliable one gets them whole, and hears nothing of a best-effort publisher.
+A best-effort subscription matches every publisher, but DDS drops most messages that exceed its
+buffers. A reliable one receives them, but does not match a best-effort publisher.
 
-rclpy's EventsExecutor crashes where a subscription that is told of lost messages is destroyed while
-they come. So one that may be replaced is not told of them, and one that is told is the last.
+rclpy's EventsExecutor crashes if a subscription is destroyed while it receives message-lost events.
+Only the final subscription, which is never replaced, registers for them.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ NO_EVENTS = SubscriptionEventCallbacks(use_default_callbacks=False)
 
 class SensorSubscription:
     """
-    Subscribes to a sensor; `follow_publishers` has to be called from time to time.
+    Subscribes to a sensor; call `follow_publishers` periodically.
 
     :param reliability: `best_effort`, `reliable`, or `auto`: best effort until publishers are
         found, then reliable for as long as all of them are.
-    :param settings: parameters of the node; a reliability among its QoS overrides comes first.
-    :param lost: called with the event when messages were lost on the way.
+    :param settings: node parameters; a QoS override for reliability takes precedence.
+    :param lost: callback for message-lost events.
     """
 
     def __init__(
@@ -54,7 +54,7 @@ class SensorSubscription:
         override = f'{FOREIGN_PREFIX}{self.topic_name}.subscription.reliability'
         overridden = settings.is_given(override)
         self._follows = reliability == AUTO and not overridden
-        # rclpy declares an override once, and would hold a later subscription to it.
+        # rclpy declares an override once and would apply it to later subscriptions too.
         kinds = [QoSPolicyKind.HISTORY, QoSPolicyKind.DEPTH]
         if overridden:
             kinds.append(QoSPolicyKind.RELIABILITY)
@@ -78,7 +78,7 @@ class SensorSubscription:
         self._subscription = subscribe(self._reliability, not self._follows)
 
     def follow_publishers(self) -> None:
-        """Subscribe again where those who publish ask for it; after best effort, never again."""
+        """Resubscribe to match the publishers; a switch to best effort is final."""
         if not self._follows:
             return
         # The query remaps the name.

@@ -1,7 +1,7 @@
 """
-From sensor messages to what the inference room takes, without a copy of the data.
+Zero-copy conversion of sensor messages to input for the inference package.
 
-Which message type is wanted is known from the parameters, and only that one is imported.
+Only the message type selected by the parameters is imported.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ from swarm_consensus.protocols.values import value
 @value
 class Sensor:
     """
-    How one kind of sensor message is read.
+    Reader for one kind of sensor message.
 
-    :param message_type: what to subscribe to.
+    :param message_type: message type to subscribe to.
     :param write: puts the data of a message into the model's input; raises FrameError.
-    :param read: returns the picture in a message; None: there is none in it.
+    :param read: returns the image in a message; None if the sensor has no images.
     """
 
     message_type: type
@@ -40,7 +40,7 @@ class Sensor:
     read: Callable[[Any], Pixels] | None = None
 
 
-# Where a sensor is looked for if nothing is said.
+# Default topic for each kind of input.
 TOPICS = {
     InputKind.IMAGE: 'image',
     InputKind.COMPRESSED_IMAGE: 'image/compressed',
@@ -50,17 +50,17 @@ TOPICS = {
 
 
 def sensor_for(model: Network) -> Sensor:
-    """Return the sensor that the spec of a model declares."""
+    """Return the sensor declared in a model's spec."""
     return _SENSORS[model.spec.input](model.spec, model.preprocessor)
 
 
 def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
-    """Return the stamp of a message, None where it has no valid one above 0, and its frame_id."""
+    """Return a message's stamp (None unless valid and positive) and its frame_id."""
     header = getattr(message, 'header', None)
     if header is None:
         return None, ''
     stamp = header.stamp
-    # A negative one is no time either, whatever the driver meant by it.
+    # A negative stamp is also invalid.
     set_by_driver = stamp.sec > 0 or (stamp.sec == 0 and stamp.nanosec > 0)
     # With more than a second in `nanosec`, the time may not fit a normalized stamp.
     fits = stamp.sec + stamp.nanosec // 1_000_000_000 < 2**31
@@ -68,7 +68,7 @@ def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
 
 
 def read_image(message: Any, pixels_max: int) -> Pixels:
-    """Return the picture in a sensor_msgs/Image; raises FrameError."""
+    """Return the pixels of a sensor_msgs/Image; raise FrameError if it is invalid."""
     return view_pixels(
         message.data,
         encoding=message.encoding,

@@ -1,12 +1,12 @@
 """
-Frames and beliefs by the bytes of their ROS message, with no message object between.
+Direct serialization of frames and beliefs, without ROS message objects.
 
-A robot handles thousands of frames a second, and making a message object of one costs several
-times what all else does. And the bytes come from anybody: the generated code of ROS has been seen
-to crash the process on some that are no message, which no robot may do to another.
+A robot handles thousands of frames per second, and creating a message object costs several times as
+much as all other processing. The bytes are also untrusted: malformed data can crash the generated
+ROS code, and one robot must not be able to crash another.
 
-The form is CDR of msg/Frame.msg (docs/wire.md) and msg/Belief.msg; a test holds it against the
-generated code.
+The format is the CDR encoding of msg/Frame.msg (docs/wire.md) and msg/Belief.msg; a test compares
+it with the generated code.
 """
 
 from __future__ import annotations
@@ -29,10 +29,10 @@ from swarm_consensus.transport.hashes import labels_hash
 
 
 class _Layout:
-    """The fields that stand together, for one order of bytes."""
+    """Structs for runs of adjacent fields, in one byte order."""
 
     def __init__(self, order: str) -> None:
-        # Version, class, swarm, length of the sender with its closing zero.
+        # Version, class, swarm, length of the sender including its terminating NUL.
         self.head = struct.Struct(f'{order}4xBB6xQI')
         self.length = struct.Struct(f'{order}I')
         # Incarnation, nonce, sequence, length of the batch.
@@ -54,7 +54,7 @@ def frame_to_serialized(header: FrameHeader, batch: bytes, signature: bytes = b'
 
 @lru_cache(maxsize=1024)
 def _address(version: int, traffic_class: int, swarm: int, sender: str, to: str) -> bytes:
-    """Return what stands ahead of the numbers: the same in all frames of a class to a robot."""
+    """Return the frame prefix, which is constant per traffic class and receiver."""
     sender_name, to_name = sender.encode(), to.encode()
     data = bytearray(_LITTLE.head.pack(version, traffic_class, swarm, len(sender_name) + 1))
     data[:ORIGIN] = ENCAPSULATION
@@ -67,7 +67,7 @@ def _address(version: int, traffic_class: int, swarm: int, sender: str, to: str)
 
 
 def frame_from_serialized(data: bytes) -> FrameArrived | FrameUnreadable:
-    """Return the frame in a serialized message, unchecked, or that there is none to read."""
+    """Parse a serialized frame without validating it, or return FrameUnreadable."""
     layout = _LAYOUTS.get(data[:2])
     if layout is None:
         return FrameUnreadable(len(data))
@@ -96,9 +96,9 @@ def frame_from_serialized(data: bytes) -> FrameArrived | FrameUnreadable:
 
 def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnreadable:
     """
-    Return the evidence in a serialized belief, or that there is none to read.
+    Parse a serialized belief, or return BeliefUnreadable.
 
-    :param now_ns: ROS time now, on the clock of the stamp; a stamp in the future has age 0.
+    :param now_ns: current ROS time, on the same clock as the stamp; a future stamp has age 0.
     """
     order = ORDERS.get(data[:2])
     if order is None:
@@ -121,7 +121,7 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         return BeliefUnreadable()
     return BeliefSeen(
         subject=subject,
-        # The labels themselves are the stronger statement where a sender gives both.
+        # If a sender gives both labels and their hash, the labels take precedence.
         labels_hash=labels_hash(labels) if labels else int(told_hash),
         log_likelihood=log_likelihood,
         age_ns=max(0, now_ns - int(seconds) * 1_000_000_000 - int(nanoseconds)),

@@ -1,4 +1,4 @@
-"""Where messages of the shared state and protocol values become each other."""
+"""Conversions between shared state messages and protocol values."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ INT64_MAX = 2**63 - 1
 
 def operation_from_request(request: SharedChange.Request) -> Operation:
     """
-    Return the operation that a request of the service `shared_change` asks for.
+    Convert a `shared_change` request to an operation.
 
-    :raises ValueError: an operation that this version does not know.
+    :raises ValueError: the operation is unknown to this version.
     """
     number = request.operation
     try:
@@ -36,7 +36,7 @@ def item_to_message(item: Item) -> SharedItemMessage:
         key=item.key,
         kind=int(item.kind),
         values=[SharedValueMessage(data=array('B', value)) for value in item.values],
-        # Each writer's sums are bounded; those of many may leave what a message can say.
+        # Each writer's sum is bounded, but the total of many writers may overflow int64.
         count=max(-INT64_MAX - 1, min(INT64_MAX, item.count)),
     )
 
@@ -45,7 +45,7 @@ def item_from_message(message: SharedItemMessage) -> Item:
     """
     Return the item in a message.
 
-    :raises ValueError: a kind that this version does not know.
+    :raises ValueError: the kind is unknown to this version.
     """
     return Item(
         key=message.key,

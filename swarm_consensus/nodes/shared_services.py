@@ -1,8 +1,8 @@
 """
 The shared state in consensus_node: `shared_change`, `shared_read` and the topic `shared_events`.
 
-For the topic the node watches all keys, as a user of the runtime, while the topic has a subscriber.
-So changes cost nothing that nobody listens to.
+The node watches all keys, as a client of the runtime, only while the topic has a subscriber.
+Otherwise changes cause no publishing overhead.
 """
 
 from __future__ import annotations
@@ -31,18 +31,18 @@ from swarm_consensus.runtime.shared_events import (
 )
 from swarm_consensus.srv import SharedChange, SharedRead
 
-# The watch of the topic, the only one of the node; requests count from 1.
+# ID of the node's only watch, which feeds the topic; request IDs start at 1.
 WATCH = 0
 
 
 class SharedServices(NodePart):
-    """The part of the node for the shared state."""
+    """Node part for the shared state."""
 
     outputs: ClassVar[tuple[type, ...]] = (SharedNotification,)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
-        # Subscribers come and go in the executor's thread, changes come in the runtime's.
+        # Subscriber changes arrive in the executor thread, state changes in the runtime thread.
         self._lock = threading.Lock()
         self._has_subscriber = False
         self._sequence = 0
@@ -95,7 +95,7 @@ class SharedServices(NodePart):
     # -- topic ------------------------------------------------------------------------------------
 
     def begin(self, driver: Driver) -> None:
-        """Begin to publish changes."""
+        """Start publishing changes."""
         with self._lock:
             super().begin(driver)
             self._sequence = 0
@@ -103,7 +103,7 @@ class SharedServices(NodePart):
                 driver.put(SharedWatchRequest(WATCH, ''))
 
     def end(self) -> None:
-        """Publish no more changes."""
+        """Stop publishing changes."""
         with self._lock:
             super().end()
 
@@ -119,7 +119,7 @@ class SharedServices(NodePart):
             )
 
     def deliver(self, output: SharedNotification) -> None:
-        """Publish the changes that the watch has got."""
+        """Publish the changes that the watch received."""
         stamp = self._node.get_clock().now().to_msg()
         with self._lock:
             driver = self._driver

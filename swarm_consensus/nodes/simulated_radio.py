@@ -1,7 +1,7 @@
 """
-Whose frames arrive at a robot, where a simulation says so (sim_node, msg/RadioLinks.msg).
+Frame filter that applies simulated radio links (sim_node, msg/RadioLinks.msg).
 
-DDS brings every frame to every process of a machine; the radio of robots would not.
+DDS delivers every frame to every process on a machine, unlike a real radio.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.msg import RadioLinks
 
-# The newest is what holds.
+# Only the latest message matters.
 LINKS_QOS = QoSProfile(
     depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
@@ -19,34 +19,34 @@ LINKS_QOS = QoSProfile(
 
 class SimulatedRadio:
     """
-    The radio of one robot, as it was told of last; nothing arrives before that.
+    One robot's last reported radio links; no frames pass before the first report.
 
-    `reaches` is for any thread, all else for that of the executor.
+    `reaches` is thread-safe; use everything else only in the executor thread.
 
-    :param topic: where it is told.
-    :param robot: that hears over it.
+    :param topic: topic that carries the radio links.
+    :param robot: name of the receiving robot.
     """
 
     def __init__(self, node: LifecycleNode, topic: str, robot: str) -> None:
         self._node = node
         self._robot = robot
-        # Robots in the simulation, and those of them that do not reach this one; None: not known.
+        # Simulated robots that cannot reach this one; None until the first report.
         self._cut: frozenset[str] | None = None
         self._foreign = False
         self._subscription = node.create_subscription(RadioLinks, topic, self._on_links, LINKS_QOS)
 
     @property
     def heard(self) -> bool:
-        """Return whether anything was told."""
+        """Return whether a link report has arrived."""
         return self._cut is not None
 
     def reaches(self, sender: str) -> bool:
-        """Return whether frames of a robot arrive here."""
+        """Return whether a robot's frames reach this one."""
         cut = self._cut
         return cut is not None and sender not in cut
 
     def destroy(self) -> None:
-        """Hear nothing more."""
+        """Unsubscribe."""
         self._node.destroy_subscription(self._subscription)
 
     def _on_links(self, links: RadioLinks) -> None:

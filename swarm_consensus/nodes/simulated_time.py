@@ -1,8 +1,8 @@
 """
-The time of a runtime where `use_sim_time` is set: it goes as /clock goes, and stands as it stands.
+Runtime clock for `use_sim_time`, which advances and pauses with /clock.
 
-A simulation may run at any pace, so a thread that sleeps until something is due cannot ask the wall
-clock to wake it: the message that moves the time does.
+A simulation may run at any speed, so a sleeping thread cannot rely on the wall clock. The /clock
+message wakes it instead.
 """
 
 from __future__ import annotations
@@ -16,17 +16,17 @@ from rclpy.duration import Duration
 from swarm_consensus.runtime.events import Arrival
 from swarm_consensus.runtime.ports import Inbox
 
-# A thread looks up so often in any case.
+# Maximum wall-clock sleep between checks.
 SLEEP_S_MAX = 1.0
 
 
 class SimulatedClock:
     """
-    A clock that never runs backward, made of one that may: a simulation can begin anew.
+    A monotonic clock derived from ROS time, which jumps back when a simulation restarts.
 
-    It stands until /clock is heard, and does not make up for what was before.
+    It is paused until the first /clock message and does not count the time before it.
 
-    :param clock: of a node, with ROS time.
+    :param clock: the node's ROS clock.
     """
 
     def __init__(self, clock: RosClock) -> None:
@@ -38,17 +38,17 @@ class SimulatedClock:
 
     @property
     def heard(self) -> bool:
-        """Return whether there is a time at all."""
+        """Return whether simulated time is available."""
         return bool(self._clock.now().nanoseconds)
 
     def now_ns(self) -> int:
-        """Return the nanoseconds of the simulation that have passed since this was made."""
+        """Return the simulated nanoseconds elapsed since this clock was created."""
         with self._lock:
             return self._now_ns()
 
     def _now_ns(self) -> int:
         ros_ns = int(self._clock.now().nanoseconds)
-        # 0 is ROS for: no time was heard yet.
+        # ROS time is 0 until the first /clock message arrives.
         if self._ros_ns and ros_ns > self._ros_ns:
             self._passed_ns += ros_ns - self._ros_ns
         self._ros_ns = ros_ns
@@ -57,11 +57,11 @@ class SimulatedClock:
 
 class SimulatedInbox:
     """
-    Sleeps by the time of a simulation; all else is that of the inbox behind it.
+    Inbox wrapper whose timeouts use simulated time.
 
-    :param inbox: where frames come in.
-    :param clock: by which things are due.
-    :param ros_clock: the same, as it is told of by whoever hears /clock.
+    :param inbox: wrapped inbox that receives the frames.
+    :param clock: clock for timeouts.
+    :param ros_clock: underlying ROS clock, which reports /clock updates.
     """
 
     def __init__(self, inbox: Inbox, clock: SimulatedClock, ros_clock: RosClock) -> None:
@@ -79,18 +79,18 @@ class SimulatedInbox:
 
     @property
     def heard(self) -> bool:
-        """Return whether there is a time at all."""
+        """Return whether simulated time is available."""
         return self._clock.heard
 
     def close(self) -> None:
-        """Hear of no more time."""
+        """Stop listening for time updates."""
         self._jumps.unregister()
 
     def wait(self, timeout_s: float) -> None:
-        """Sleep until a frame is there, `wake` is or was called, or so much time has passed."""
+        """Sleep until a frame arrives, `wake` is or was called, or the timeout expires."""
         due_ns = self._due_ns = self._clock.now_ns() + round(timeout_s * 1e9)
         try:
-            # What moves the time from here on finds when to wake.
+            # From here on, a time update sees the deadline and wakes this thread.
             if self._clock.now_ns() < due_ns:
                 self._inbox.wait(SLEEP_S_MAX)
         finally:
@@ -105,7 +105,7 @@ class SimulatedInbox:
         return self._inbox.take(count_max)
 
     def _moved(self, _jump: TimeJump) -> None:
-        # A time that went back and on again must be seen to have done so.
+        # Read the clock on every jump, so that a backward jump is not missed.
         now_ns, due_ns = self._clock.now_ns(), self._due_ns
         if due_ns is not None and now_ns >= due_ns:
             self._inbox.wake()

@@ -1,4 +1,4 @@
-"""What one robot hears of a simulation: the time (`use_sim_time`) and its radio (`radio`)."""
+"""A robot's inputs from a simulation: time (`use_sim_time`) and links (`radio`)."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from swarm_consensus.nodes.simulated_time import SimulatedClock, SimulatedInbox
 from swarm_consensus.runtime.driver import MonotonicClock
 from swarm_consensus.runtime.ports import Clock, Inbox
 
-# After so long a robot of a simulation says what it has not heard of that.
+# Delay before a simulated robot warns about missing simulation topics.
 PATIENCE_S = 5.0
 
 
 class SimulationLink:
     """
-    Gives the runtime its clock, simulated or not; for the executor's thread.
+    Provides the runtime's clock, simulated or real; executor thread only.
 
-    :param radio: topic where the simulated radio is told; '': every frame arrives.
+    :param radio: topic with the simulated radio links; '' lets every frame through.
     :param robot: name of this robot.
     """
 
@@ -35,11 +35,11 @@ class SimulationLink:
 
     @property
     def reaches(self) -> Callable[[str], bool] | None:
-        """Return what says whether frames of a robot arrive here; None: all do."""
+        """Return the predicate that filters frames by sender, or None to accept all."""
         return None if self._radio is None else self._radio.reaches
 
     def begin(self, frames: Inbox) -> tuple[Clock, Inbox]:
-        """Return the clock of a runtime and the inbox that sleeps by it, at an activation."""
+        """Return the runtime's clock and an inbox that uses it; called on activation."""
         clock: Clock = MonotonicClock()
         inbox = frames
         ros_clock = self._node.get_clock()
@@ -52,7 +52,7 @@ class SimulationLink:
         return clock, inbox
 
     def end(self) -> None:
-        """Hear of no more time, when the runtime has ended."""
+        """Stop listening for time updates, after the runtime has stopped."""
         if self._patience is not None:
             self._node.destroy_timer(self._patience)
             self._patience = None
@@ -66,7 +66,7 @@ class SimulationLink:
             self._radio.destroy()
 
     def _say_missing(self) -> None:
-        """Say what of a simulation is not there, without which nothing happens here."""
+        """Warn about required simulation topics that have no messages yet."""
         if self._patience is not None:
             self._patience.cancel()
         missing = []

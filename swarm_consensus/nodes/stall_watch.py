@@ -1,9 +1,9 @@
 """
-Whether this process has stood still for longer than a lease of DDS.
+Detection of process stalls longer than a DDS lease.
 
-After Ctrl-Z, a paused container or heavy swapping, participants drop each other and meet again in
-the same moment. Fast DDS then now and then never matches their endpoints again, on either side and
-without a word. Only a new participant cures that, and this side cannot see whether it is needed.
+After Ctrl-Z, a paused container or heavy swapping, participants drop and rediscover each other at
+the same moment. Fast DDS then sometimes silently fails to match their endpoints again, on either
+side. Only a new participant fixes that, and this side cannot detect whether one is needed.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ STALL_S = 16.0
 
 class StallWatch:
     """
-    Looks at the clock in a thread of its own: DDS goes on while a callback blocks the executor.
+    Polls the clock in its own thread, since a blocked executor does not stall DDS.
 
     :param stalled: called in that thread after each stall, with its length in s.
     """
@@ -32,7 +32,7 @@ class StallWatch:
         self._thread.start()
 
     def close(self) -> None:
-        """Look no more."""
+        """Stop polling."""
         self._closed.set()
         self._thread.join()
 

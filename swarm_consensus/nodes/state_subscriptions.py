@@ -1,9 +1,10 @@
 """
 Receives a state from publishers of any reliability and durability.
 
-No single subscription can: a volatile one misses a latched value, a latched one does not match a
-volatile publisher, and a reliable one does not match best effort. So a node keeps its permanent,
-volatile subscription, and this module adds one for each other QoS while a publisher offers it.
+No single subscription matches them all: a volatile one misses a latched value, a latched one does
+not match a volatile publisher, and a reliable one does not match best effort. A node therefore
+keeps its permanent volatile subscription, and this module adds one for each other QoS while a
+publisher offers it.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ class StateSubscriptions:
     """
     The additional subscriptions to one topic.
 
-    :param callback: may get a message more than once.
+    :param callback: message callback; it may receive duplicates.
     :param permanent: QoS of the node's own subscription.
     :param period_s: time between two checks of the publishers.
     :ivar latched: the last message of a latched publisher; None when there is no such publisher.
@@ -44,7 +45,8 @@ class StateSubscriptions:
     ) -> None:
         self._node = node
         self._kind = kind
-        # A name conflict drops messages on relative names, and a latched value comes only once.
+        # Use the absolute name: a name conflict drops messages on relative names, and a latched
+        # value arrives only once.
         self._topic = node.resolve_topic_name(topic, only_expand=True)
         self._callback = callback
         self._group = group

@@ -1,9 +1,9 @@
 """
-What consensus_node publishes about the swarm as this robot sees it: `swarm_status`, `radio_status`,
-`misbehaviour` and its lines on `/diagnostics`.
+Swarm status topics of consensus_node: `swarm_status`, `radio_status`, `misbehaviour` and
+`/diagnostics`.
 
-Because it knows whether other robots are heard, it also has the node begin anew where none is heard
-after this host has got a new address.
+Since this part knows which robots are reachable, it also restarts the node if none is reachable
+after the host gets a new address.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ DIAGNOSTICS_DEPTH = 10
 
 
 class StatusTopics(NodePart):
-    """The part of the node for the state of the swarm."""
+    """Node part for the swarm status."""
 
     outputs: ClassVar[tuple[type, ...]] = (StatusReport, Misbehaved)
 
@@ -63,19 +63,19 @@ class StatusTopics(NodePart):
             self._watch = self._node.watch_addresses(self._is_alone, 'no other robot is heard')
 
     def end(self) -> None:
-        """Watch no more."""
+        """Stop watching the host addresses."""
         super().end()
         if self._watch is not None:
             self._watch.close()
             self._watch = None
 
     def _is_alone(self) -> bool:
-        """Return whether no other robot is heard."""
+        """Return whether no other robot is reachable."""
         status = self._status
         return status is not None and not set(status.alive) - {status.robot}
 
     def deliver(self, output: StatusReport | Misbehaved) -> None:
-        """Publish how the swarm stands, or what a robot did wrong."""
+        """Publish the swarm status or a misbehaviour report."""
         stamp = self._node.get_clock().now().to_msg()
         if isinstance(output, Misbehaved):
             self._misbehaviour.publish(to_message(Misbehaviour(), output, stamp=stamp))

@@ -1,8 +1,8 @@
 """
-Stops of all robots in consensus_node: services `stop` and `release_stop`, and `stop_button`.
+Swarm-wide stops in consensus_node: services `stop` and `release_stop`, topic `stop_button`.
 
-By `stop_state` a velocity gate is told whether the robot may move; by `gate_state` it answers,
-and by `gate_hold` it reports the holds that it decides by itself.
+`stop_state` tells a velocity gate whether the robot may move. The gate responds on `gate_state` and
+reports its own holds on `gate_hold`.
 """
 
 from __future__ import annotations
@@ -34,14 +34,14 @@ from swarm_consensus.srv import ReleaseStop, Stop
 # Key of fire-and-forget requests.
 NO_KEY = 0
 BUTTON_DEPTH = 10
-# Period of the search for buttons; well below the 1.5 s for which a robot is held after its boot.
+# Interval for discovering buttons; well below the 1.5 s hold after a robot boots.
 BUTTON_SEARCH_S = 0.25
-# Checks of a button's silence in each timeout, and the shortest time between two of them.
+# Number of button checks per timeout, and the minimum interval between them.
 BUTTON_CHECKS, BUTTON_CHECK_S_MIN = 10, 0.01
 
 
 class StopServices(NodePart):
-    """The part of the node for stops of all robots."""
+    """Node part for swarm-wide stops."""
 
     outputs: ClassVar[tuple[type, ...]] = (StopNotification,)
 
@@ -85,7 +85,7 @@ class StopServices(NodePart):
             self._destroyers.append(lambda: self._node.destroy_timer(timer))
 
     def begin(self, driver: Driver) -> None:
-        """Apply what the button has reported while the node was inactive."""
+        """Apply the button state received while the node was inactive."""
         super().begin(driver)
         self._stopped = False
         if self._button.awaited:
@@ -95,7 +95,7 @@ class StopServices(NodePart):
         self._enforce_button()
 
     def end(self) -> None:
-        """Forget a press that has had its stop, so that the next activation does not repeat it."""
+        """Clear a handled press, so that the next activation does not repeat its stop."""
         super().end()
         self._button.pressed = False
 
@@ -116,7 +116,7 @@ class StopServices(NodePart):
         )
 
     def _on_button(self, message: Bool) -> None:
-        """Stop when the button is pressed, and again if it still is after a release."""
+        """Stop when the button is pressed, and again if it is still pressed after a release."""
         was_pressed, was_awaited = self._button.pressed, self._button.awaited
         self._button.receive(message.data)
         if message.data and not (was_pressed and self._stopped):
@@ -128,7 +128,7 @@ class StopServices(NodePart):
         # Count timer periods, so that a stall of this process does not time out the button.
         before = self._button_demand()
         self._button.pass_time(period_s)
-        # Issue a new stop even if one holds, so that releasing the older one does not end it.
+        # Issue a new stop even if one is active, so that releasing the older one does not clear it.
         if not before and (demand := self._button_demand()):
             self._call_stop(demand)
 
@@ -137,7 +137,7 @@ class StopServices(NodePart):
         return self._button.demand(latched is not None and latched.data)
 
     def _enforce_button(self) -> bool:
-        """Call a stop if the button demands one and none holds; returns whether that was so."""
+        """Issue a stop if the button requires one and none is active; return True if issued."""
         demand = '' if self._stopped else self._button_demand()
         if demand:
             self._call_stop(demand)

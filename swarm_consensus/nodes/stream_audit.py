@@ -16,9 +16,9 @@ from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNoti
 
 EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
-# A model may have a thousand labels; so many of the likeliest are kept, and the choice.
+# A model may have a thousand labels; keep only this many of the likeliest, plus the choice.
 LABELS_MAX = 3
-# More than a run has events.
+# Exceeds the number of events in any run.
 _RUN_NUMBERS = 1 << 20
 # An event has at most one of these fields, which hold JSON.
 _PAYLOADS = ('input', 'result', 'payload', 'value')
@@ -26,7 +26,7 @@ _PAYLOADS = ('input', 'result', 'payload', 'value')
 
 @value
 class VoteRecord:
-    """What a robot believed: probabilities by label, the likeliest first."""
+    """One robot's belief: probabilities by label, highest first."""
 
     robot: str
     weight: float
@@ -38,7 +38,7 @@ class EvidenceRecord:
     """
     A decision as in msg/Decision.msg, and its evidence as in `EvidenceNotification`.
 
-    :param robot: that wrote the record.
+    :param robot: robot that wrote the record.
     """
 
     subject: str
@@ -60,9 +60,9 @@ class EvidenceRecord:
 @value
 class StepRecord:
     """
-    An event of a mission as in msg/MissionEvent.msg, and its place as in `StepsNotification`.
+    A mission event as in msg/MissionEvent.msg, with its `StepsNotification` position.
 
-    :param data: its whole input, result or payload.
+    :param data: the event's full input, result or payload.
     """
 
     mission: str
@@ -75,7 +75,7 @@ class StepRecord:
 
 
 def without_votes(decision: Decision) -> EvidenceRecord:
-    """Return the record of a decision of whose evidence nothing is known."""
+    """Return the record of a decision whose evidence is unknown."""
     return EvidenceRecord(
         *(decision.subject, decision.revision, decision.choice, float(decision.confidence)),
         *(decision.level, decision.status, decision.index, decision.proposer),
@@ -84,7 +84,7 @@ def without_votes(decision: Decision) -> EvidenceRecord:
 
 
 def evidence_append(news: EvidenceNotification, robot: str, time_ns: int) -> Append:
-    """Return what a robot writes of a decision."""
+    """Return the append request that records a decision."""
     votes = tuple([_vote(each, news.labels, news.decision.choice) for each in news.votes])
     record = replace(without_votes(news.decision), robot=robot, votes=votes, exact=news.exact)
     return Append((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
@@ -100,7 +100,7 @@ def _vote(vote: Vote, labels: tuple[str, ...], choice: str) -> VoteRecord:
 
 
 def steps_append(news: StepsNotification, time_ns: int) -> Append:
-    """Return what is written of steps; numbered, as a robot that boots tells them again."""
+    """Return an append for mission steps, numbered because a reboot repeats them."""
     records = []
     for number, recorded in enumerate(news.events, start=news.first):
         event = recorded.event
@@ -117,5 +117,5 @@ def _data(event: Event) -> Any:
     try:
         return msgspec.json.decode(data or b'null')
     except (msgspec.DecodeError, ValueError, RecursionError):
-        # Python takes more for JSON than other readers do, such as NaN.
+        # Python accepts more than standard JSON, such as NaN.
         return data.decode(errors='replace')

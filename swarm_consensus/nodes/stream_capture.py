@@ -1,7 +1,8 @@
 """
-Topics of other nodes, captured into streams, serialized.
+Capture of other nodes' topics into streams, as serialized messages.
 
-Messages wait in DDS and are taken together: waking Python for each costs more than all the rest.
+Messages queue in DDS and are taken in batches, since waking Python for each would dominate the
+cost.
 
 A topic has one subscription for each combination of reliability and durability that is offered. A
 single one would either miss the weaker publishers, or lose the retransmissions and latched messages
@@ -25,7 +26,7 @@ from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.nodes.matching_qos import matching_qos
 from swarm_consensus.nodes.offered_qos import qos_text
 
-# How many messages may wait in DDS, and how often they are taken.
+# DDS queue depth and polling interval.
 DEPTH, POLL_S = 4_000, 0.1
 
 Take = Callable[[str, type, str, list[tuple[bytes, int]]], object]
@@ -33,16 +34,16 @@ _Terms = tuple[ReliabilityPolicy, DurabilityPolicy]
 
 
 class Polled(MutuallyExclusiveCallbackGroup):
-    """Marks subscriptions that the node must keep from its executor."""
+    """Marks subscriptions that the node must hide from its executor."""
 
 
 class Capture:
     """
-    Follows the publishers of topics, whatever their type and QoS are.
+    Follows the publishers of topics, regardless of their type and QoS.
 
-    :param topics: full names.
-    :param take: called with topic, type, `qos_text` of the publishers, and messages, each with when
-        it was published.
+    :param topics: fully qualified topic names.
+    :param take: called with the topic, the type, the publishers' `qos_text`, and the messages with
+        their publication times.
     """
 
     def __init__(self, node: Node, topics: set[str], take: Take) -> None:
@@ -50,12 +51,12 @@ class Capture:
         self.look_around()
 
     def look_around(self) -> None:
-        """Subscribe to what is published now; to be called from time to time."""
+        """Subscribe to the current publishers; call this periodically."""
         for topic in self._topics:
             topic.follow_publishers()
 
     def poll(self) -> None:
-        """Hand on what has come; to be called every `POLL_S`."""
+        """Forward the received messages; call this every `POLL_S`."""
         for topic in self._topics:
             topic.poll()
 
@@ -76,14 +77,15 @@ class _Topic:
         self._subscriptions: dict[_Terms, Any] = {}
         self._type = ''
         self._qos = ''
-        # How many publishers the last look found; None: they are known to have changed.
+        # Publisher count at the last check; None forces a new check.
         self._publishers: int | None = None
-        # The subscription that first received each recent message, by its time and number.
+        # The subscription that first received each recent message, by timestamp and sequence
+        # number.
         self._seen: OrderedDict[tuple[int, int | None], _Terms] = OrderedDict()
         self._warned: set[str] = set()
 
     def follow_publishers(self) -> None:
-        """Subscribe as the present publishers need it. Without any, the subscriptions stay."""
+        """Match the subscriptions to the current publishers; keep them if there are none."""
         found = self._node.get_publishers_info_by_topic(self._name)
         self._publishers = len(found)
         if not found:
@@ -111,7 +113,7 @@ class _Topic:
                     raw=True,
                 )
         except (ValueError, rclpy_implementation.RCLError) as error:
-            # The next look tries again.
+            # The next check retries.
             self._warn(f'it is not captured: {error}')
             return
         self._unsubscribe(self._subscriptions.keys() - wanted.keys())
@@ -120,14 +122,15 @@ class _Topic:
         self._publishers = None
 
     def poll(self) -> None:
-        """Hand on what has come."""
-        # Counting is cheap, and finds a new publisher before its messages get the old QoS.
+        """Forward the received messages."""
+        # Counting is cheap, and detects a new publisher before its messages are recorded with the
+        # old QoS.
         if self._node.count_publishers(self._name) != self._publishers:
             self.follow_publishers()
         self._drain()
 
     def destroy(self) -> None:
-        """Hand on what has come, and unsubscribe."""
+        """Forward the remaining messages and unsubscribe."""
         self._unsubscribe(set(self._subscriptions))
 
     def _unsubscribe(self, unwanted: set[_Terms]) -> None:

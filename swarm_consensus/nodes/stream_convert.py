@@ -1,4 +1,4 @@
-"""Between records of the event log and the messages of its services."""
+"""Conversions between event log records and service messages."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def append_bytes(request: AppendRecords.Request) -> int:
 
 def append_from_request(request: AppendRecords.Request) -> Append:
     """
-    Return what is to be written.
+    Convert an `AppendRecords` request to an append.
 
     :raises ValueError: it is too large, or its fields contradict each other.
     """
@@ -58,9 +58,9 @@ def append_from_request(request: AppendRecords.Request) -> Append:
 
 def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
     """
-    Return what records are.
+    Return the channel that describes the records' topic, encoding and type.
 
-    :raises ValueError: a type of messages that is not installed here.
+    :raises ValueError: the message type is not installed.
     """
     if encoding != 'cdr':
         return Channel(topic, encoding, kind)
@@ -73,7 +73,7 @@ def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
 
 
 def fill_read_response(response: ReadRecords.Response, page: Page) -> None:
-    """Fill in a page."""
+    """Write a page into a `ReadRecords` response."""
     records = page.records
     channels = list(dict.fromkeys([record.channel for record in records]))
     places = {channel: place for place, channel in enumerate(channels)}
@@ -105,7 +105,7 @@ def page_from_response(response: ReadRecords.Response) -> Page:
     """
     Return the page in a response.
 
-    :raises ValueError: a reason that this release does not know, or fields that do not fit.
+    :raises ValueError: a reason is unknown to this release, or the fields are inconsistent.
     """
     channels = [
         Channel(

@@ -1,4 +1,4 @@
-"""The records of the stream `objects`: what has changed from one map of objects to the next."""
+"""Records of the `objects` stream: changes between successive object maps."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from swarm_consensus.msg import MapObject, ObjectMap
 from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord
 
 OBJECTS = Channel('/objects', 'json')
-# From the place in its last record; less is mostly noise.
+# Minimum distance from the last recorded position; smaller moves are mostly noise.
 MOVED_M = 0.5
 
 
 class ObjectChanges:
-    """Compares each map with what was written of its objects."""
+    """Compares each map with the last recorded state of its objects."""
 
     def __init__(self) -> None:
-        # With the frame of each.
+        # Last recorded state and frame, by object ID.
         self._written: dict[str, tuple[MapObject, str]] = {}
 
     def append(self, serialized: bytes, time_ns: int) -> Append:
-        """Return a record for each object of an ObjectMap that has changed; there may be none."""
+        """Return a record for each changed object in an ObjectMap, if any."""
         message = deserialize_message(serialized, ObjectMap)
         frame, records = message.header.frame_id, []
         for each in message.objects:

@@ -1,4 +1,4 @@
-"""Plays a stream onto a topic, as `play` in swarm.yaml asks: all of it, and then what is new."""
+"""Playback of a stream onto a topic (`play` in swarm.yaml): old records, then new ones."""
 
 from __future__ import annotations
 
@@ -18,16 +18,16 @@ from swarm_consensus.protocols.event_log.records import Channel, Page, Reason, R
 from swarm_consensus.storage.turns import started
 
 PAGE = 1_000
-# How often it looks for a subscriber, how long a read waits, and the pause after a refusal.
+# Subscriber polling interval, read timeout, and retry delay after a refusal.
 LOOK_S, WAIT_S, RETRY_S = 0.1, 60.0, 2.0
 
 
 class Player:
     """
-    Publishes the ROS messages of a stream in a thread of its own; pauses while nobody listens.
+    Publishes a stream's ROS messages in its own thread; pauses without subscribers.
 
-    :param speed: times the pace at which they were published.
-    :param failed: told of an error that ends the thread.
+    :param speed: playback speed relative to the original rate.
+    :param failed: called with an error that stops the thread.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class Player:
         self._thread = started(f'play {stream}', self._run, failed)
 
     def close(self) -> None:
-        """End it."""
+        """Stop playback."""
         self._closed.set()
         self._answers.put(None)
         self._thread.join()
@@ -89,7 +89,7 @@ class Player:
                 offset = answer.next
 
     def _is_playable(self, record: Record) -> bool:
-        """Return whether the topic takes a record; the first message gives the topic its type."""
+        """Return whether a record is playable; the first message sets the topic type."""
         kind = record.channel.schema_name
         if record.channel.encoding != 'cdr':
             self._warn('records that are no ROS messages are left out')
@@ -107,7 +107,7 @@ class Player:
         return kind == self._type
 
     def _newest_qos(self, first: Channel) -> str:
-        """Return the QoS of the newest record: the oldest may be from a release that kept none."""
+        """Return the newest record's QoS; older releases did not record it."""
         self._worker.read(self._stream, _newest, 1, self._answers.put, 0.0)
         answer = self._answers.get()
         newest = answer.records if isinstance(answer, Page) else ()

@@ -2,7 +2,7 @@
 The event log in consensus_node: services `append_records` and `read_records`, and the topics that
 are captured into streams or played from them.
 
-The streams are in a thread of their own, which begins when there is something to write or to read.
+The streams run in their own thread, which starts on the first read or write.
 """
 
 from __future__ import annotations
@@ -37,16 +37,16 @@ if TYPE_CHECKING:
     from swarm_consensus.nodes.stream_store import StreamStore
 
 FOLDER = 'streams'
-# So often it looks for topics whose publisher is not there yet, and at the map of objects.
+# Interval for checking for new publishers and for object map changes.
 LOOK_S = 1.0
-# Messages that wait for the thread to begin, on topics and from other robots.
+# Maximum numbers of topic and peer messages buffered until the thread starts.
 EARLY_MAX, EARLY_NEWS_MAX = 10_000, 100
 
 News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepsNotification
 
 
 class StreamServices(NodePart):
-    """The part of the node for the event log; made ahead of those whose topics it captures."""
+    """Node part for the event log; created before the parts whose topics it captures."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(News)
 
@@ -64,7 +64,7 @@ class StreamServices(NodePart):
         self._beginning = False
         self._capture: Capture | None = None
         self._timers: list[Timer] = []
-        # Names of streams by the full names of the topics that they capture.
+        # Stream names, keyed by the fully qualified topic that they capture.
         self._topics: dict[str, list[str]] = {}
         for name, topic in self._resolved('topic').items():
             self._topics.setdefault(topic, []).append(name)
@@ -97,7 +97,7 @@ class StreamServices(NodePart):
     # -- lifecycle --------------------------------------------------------------------------------
 
     def begin(self, driver: Driver) -> None:
-        """Begin to listen."""
+        """Start capturing."""
         self._qos = {
             each.topic_name: qos_text([each.qos_profile])
             for each in self._node.publishers
@@ -121,14 +121,14 @@ class StreamServices(NodePart):
         )
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Learn where the streams are, now that the folder is this robot's alone."""
+        """Set the stream directory, now that this robot has locked its data directory."""
         self._folder, self._incarnation = folder / FOLDER, incarnation
         if self._config.copies or self._played:
             self._begin_soon()
         return {}
 
     def end(self) -> None:
-        """Write what waits, and end the thread."""
+        """Flush pending records and stop the thread."""
         while self._timers:
             self._node.destroy_timer(self._timers.pop())
         if self._capture is not None:
@@ -149,13 +149,13 @@ class StreamServices(NodePart):
         super().destroy()
         self._taps.clear()
 
-    # -- what is captured -------------------------------------------------------------------------
+    # -- capture -----------------------------------------------------------------------------------
 
     def _taker(self, topic: str) -> Callable[[type, Any], None]:
         return lambda kind, message: self._keep(topic, kind, message)
 
     def _keep(self, topic: str, kind: type, message: Any) -> None:
-        """Have a message written soon; in the thread that it came in."""
+        """Queue a message for writing; runs in the thread that delivered it."""
         time_ns, qos = time.time_ns(), self._qos.get(topic, '')
         self._hand_over(lambda store: store.keep_message(topic, kind, qos, message, time_ns))
 
@@ -172,7 +172,7 @@ class StreamServices(NodePart):
             self._hand_over(lambda store: store.keep_map(*newest))
 
     def _hand_over(self, job: Callable[[StreamStore], None]) -> None:
-        """Call a job with the streams, now or when they have begun."""
+        """Run a job on the stream store, now or once it has started."""
         if self._driver is None:
             return
         self._early.append(job)
@@ -185,11 +185,11 @@ class StreamServices(NodePart):
     def _begin_soon(self) -> None:
         if not self._beginning:
             self._beginning = True
-            # What the streams need is not imported while the robot has to think.
+            # Import the stream modules in the background, so that the runtime is not blocked.
             threading.Thread(target=self._begun, name='event log', daemon=True).start()
 
     def _begun(self) -> StreamStore | None:
-        """Return the streams, which begin now if they have not; None: the node is not active."""
+        """Return the stream store, starting it if needed; None if the node is inactive."""
         with self._lock:
             if self._store is None and self._folder is not None:
                 from swarm_consensus.nodes.stream_store import StreamStore
@@ -222,7 +222,7 @@ class StreamServices(NodePart):
     # -- from the runtime, in its thread ----------------------------------------------------------
 
     def deliver(self, output: News) -> None:
-        """Hand on what is to be written, what other robots say about copies, and who is there."""
+        """Forward records to write, peer messages about copies, and membership updates."""
         if isinstance(output, EvidenceNotification | StepsNotification):
             time_ns = time.time_ns()
             self._hand_over(lambda store: store.keep_audit(output, time_ns))
@@ -247,7 +247,7 @@ class StreamServices(NodePart):
     async def _answer(
         self, response: Any, ask: Callable[[StreamStore, Callable[[Any], None]], None]
     ) -> Any:
-        """Return the response, filled in by what the streams answer."""
+        """Send a request to the stream store and return the filled-in response."""
         store = self._begun()
         if store is None:
             response.status, response.reason = int(Status.REFUSED), INACTIVE

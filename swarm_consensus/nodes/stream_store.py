@@ -1,4 +1,4 @@
-"""The streams of a robot as its services and topics use them; imported only when they are."""
+"""Access to a robot's streams for its services and topics; imported on first use."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ from swarm_consensus.srv import AppendRecords, ReadRecords
 
 COUNT_DEFAULT, COUNT_MAX = 1_000, 10_000
 WAIT_S_MAX = 10.0
-# Time for other robots to write records to their disks, before an append is answered without.
+# Timeout for peers to acknowledge that they have persisted an append.
 ACKS_S = 4.0
 
 Fill = Callable[[Any], None]
@@ -51,14 +51,14 @@ Fill = Callable[[Any], None]
 
 class StreamStore:
     """
-    Streams that have begun; for any thread.
+    The open streams of a robot; thread-safe.
 
-    :param folder: of all streams.
+    :param folder: directory that contains all streams.
     :param incarnation: number of this boot.
-    :param settings: of each stream, as parameters.
-    :param topics: names of streams by the topics that they capture.
-    :param failed: told of an error that ends the thread of the streams, or of a player.
-    :param send: hands the runtime what it is to tell other robots.
+    :param settings: parameter values, by stream.
+    :param topics: stream names, keyed by captured topic.
+    :param failed: called with an error that stops the stream thread or a player thread.
+    :param send: passes messages for other robots to the runtime.
     """
 
     def __init__(
@@ -96,8 +96,9 @@ class StreamStore:
         )
 
     def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:
-        """Return what has other robots hold the streams."""
-        # An earlier boot would have had to write a record in each microsecond since 1970.
+        """Return a factory for the component that replicates streams to other robots."""
+        # To exceed this, an earlier boot would have had to write one record per microsecond since
+        # 1970.
         floor = incarnation * 1_000
 
         def make(book: StreamBook, complain: Callable[[str, str], object], now_ns: int) -> Copies:
@@ -107,26 +108,26 @@ class StreamStore:
         return make
 
     def hear(self, news: deque[StreamMessageReceived | SwarmSeen]) -> None:
-        """Take in what other robots say, and who is there, and take it away."""
+        """Drain a queue of peer messages and membership updates into the worker."""
         with self._keeping:
             while news:
                 self._worker.hear(_teller(news.popleft()))
 
     def close(self) -> None:
-        """Write what waits, and end."""
+        """Flush pending records and stop."""
         for player in self._players:
             player.close()
         self._worker.close()
 
     def keep(self, jobs: deque[Callable[[StreamStore], None]]) -> None:
-        """Call what waits to hand over records, and take it away."""
-        # One after the other, so that they stay in their order.
+        """Drain a queue of jobs that submit records."""
+        # The lock keeps the records in order.
         with self._keeping:
             while jobs:
                 jobs.popleft()(self)
 
     def keep_message(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> None:
-        """Have a message written soon that the node has published."""
+        """Queue a message that this node published for writing."""
         make = partial(self._append, topic, kind, qos, message, time_ns)
         for stream in self._topics[topic]:
             self._worker.keep(stream, make)
@@ -134,7 +135,7 @@ class StreamStore:
     def keep_captured(
         self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
     ) -> None:
-        """Have serialized messages of another node written soon, each with its time."""
+        """Queue another node's serialized, timestamped messages for writing."""
 
         def make(some: list[tuple[bytes, int]]) -> Append:
             channel = self._channel(topic, kind, qos)
@@ -142,20 +143,20 @@ class StreamStore:
 
         size = sum([len(data) for data, _ in messages])
         for stream in self._topics[topic]:
-            # A message that is too large must not take others along.
+            # An oversized message must not cause the others to be rejected.
             together = size <= self._worker.settings[stream].record_bytes_max
             for some in [messages] if together else [[each] for each in messages]:
                 self._worker.keep(stream, partial(make, some))
 
     def keep_audit(self, news: EvidenceNotification | StepsNotification, time_ns: int) -> None:
-        """Have evidence, or steps of a mission, written soon."""
+        """Queue evidence or mission steps for writing."""
         if isinstance(news, StepsNotification):
             self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
         else:
             self._worker.keep('evidence', partial(evidence_append, news, self._robot, time_ns))
 
     def keep_map(self, serialized: bytes, time_ns: int) -> None:
-        """Have written soon what is new in a map of objects."""
+        """Queue the changes in an object map for writing."""
         self._worker.keep('objects', partial(self._objects.append, serialized, time_ns))
 
     def play(self, node: Node, stream: str, topic: str, speed: float) -> None:
@@ -163,14 +164,14 @@ class StreamStore:
         self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
 
     def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> Append:
-        """Return what is written of a message; in the thread of the streams."""
+        """Build the append for a message; runs in the stream thread."""
         producer, number = _number(message)
         data = message if isinstance(message, bytes) else serialize_message(message)
         record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
         return Append((record,), producer, number)
 
     def append(self, request: AppendRecords.Request, done: Callable[[Fill], object]) -> None:
-        """Write records, and say how the response is filled in."""
+        """Append records, then pass `done` a function that fills in the response."""
         try:
             append = append_from_request(request)
         except ValueError as error:
@@ -193,7 +194,7 @@ class StreamStore:
         self._worker.append(request.stream, append, tell, acks, ACKS_S)
 
     def read(self, request: ReadRecords.Request, done: Callable[[Fill], object]) -> None:
-        """Read records, and say how the response is filled in."""
+        """Read records, then pass `done` a function that fills in the response."""
         if not request.stream:
             self._worker.reports(lambda reports: done(self._listed(reports)))
             return
@@ -257,7 +258,7 @@ def _refused(reason: str, status: Status = Status.REFUSED) -> Fill:
 
 
 def _begin(request: ReadRecords.Request) -> Callable[[Stream], int] | None:
-    """Return what finds the offset from which to read; None: the request does not say it."""
+    """Return a function that finds the start offset, or None if `begin` is invalid."""
     time_ns = request.time.sec * 1_000_000_000 + request.time.nanosec
     return {
         ReadRecords.Request.OLDEST: lambda stream: stream.start,
@@ -273,9 +274,9 @@ def _channel(topic: str, kind: type, qos: str) -> Channel:
 
 def _number(message: Any) -> tuple[str, int]:
     """
-    Return by what a message is known again: a robot that boots tells again what its log holds.
+    Return a message's deduplication key; a rebooted robot republishes its log entries.
 
-    :returns: producer and number; ('', 0): it is never told again.
+    :returns: (producer, number); ('', 0) for messages that are never republished.
     """
     producer, number = '', 0
     if isinstance(message, TaskState):

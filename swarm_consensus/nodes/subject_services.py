@@ -33,7 +33,7 @@ from swarm_consensus.srv import Propose, Read
 
 
 class SubjectServices(NodePart):
-    """The part of the node for subjects."""
+    """Node part for subjects."""
 
     outputs: ClassVar[tuple[type, ...]] = (DecisionMade, DecideProgress)
 
@@ -65,15 +65,16 @@ class SubjectServices(NodePart):
         self._destroyers.append(action.destroy)
 
     def end(self) -> None:
-        """Forget the goals; the requests behind them end by themselves."""
+        """Drop the goals; their pending requests finish on their own."""
         super().end()
         self._goals.clear()
 
     def deliver(self, output: DecisionMade | DecideProgress) -> None:
-        """Publish a decision, or tell a goal how far it has come."""
+        """Publish a decision, or send progress feedback to a goal."""
         if isinstance(output, DecisionMade):
             if self._driver is not None:
-                # The leader tells its followers first: they wait for the same decision.
+                # The leader notifies its followers first, since they are waiting for the same
+                # decision.
                 self._driver.flush()
             self._decisions.publish(convert.decision_to_message(output.decision, self._stamp()))
         else:
@@ -124,7 +125,7 @@ class SubjectServices(NodePart):
     def _on_cancel(self, goal: ServerGoalHandle) -> CancelResponse:
         for key, waiting in self._goals.items():
             if waiting.goal_id == goal.goal_id and self._node.executor is not None:
-                # Later, when the goal has become one that is being cancelled.
+                # Defer the cancellation until the goal has entered the canceling state.
                 self._node.executor.create_task(self._cancel, key)
         return CancelResponse.ACCEPT
 

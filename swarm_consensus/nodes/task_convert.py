@@ -1,4 +1,4 @@
-"""Between the ROS messages of tasks and the values of the protocols."""
+"""Conversions between ROS task messages and protocol values."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ PAUSED = 'swarm_consensus/paused'
 
 def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) -> AddTask:
     """
-    Return the operation that a request asks for.
+    Convert a service request to an `AddTask` operation.
 
-    :raises ValueError: a task that cannot be, with what to change.
+    :raises ValueError: the task is invalid; the message explains the fix.
     """
     if not 1 <= request.attempts_max <= ATTEMPTS_MAX:
         raise ValueError(f'attempts_max is {request.attempts_max}, give 1..{ATTEMPTS_MAX}')
@@ -56,15 +56,15 @@ def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) 
 def _milliseconds(name: str, seconds: float) -> int:
     if not (math.isfinite(seconds) and 0 <= seconds <= 1e9):
         raise AllocationError(f'{name} is {seconds:g} s, give 0..1e+09')
-    # What is more than nothing stays so.
+    # Round up so that a positive duration never becomes 0.
     return math.ceil(seconds * 1e3)
 
 
 def worker_from_message(robot: str, message: WorkerState) -> Worker | None:
     """
-    Return what a robot says of itself; None: it takes no tasks.
+    Convert a `WorkerState` to a worker, or None if the robot is off duty.
 
-    :raises ValueError: a robot that cannot be, with what to change.
+    :raises ValueError: the worker state is invalid; the message explains the fix.
     """
     if not message.on_duty:
         return None
@@ -87,15 +87,15 @@ def pause_to_message() -> WorkerState:
 
 
 def is_pause(message: WorkerState) -> bool:
-    """Return whether a robot that takes no tasks expects to take them again."""
+    """Return whether an off-duty robot is only paused."""
     return not message.on_duty and PAUSED in message.capabilities
 
 
 def report_from_request(request: ReportTask.Request) -> TaskEnded:
     """
-    Return what a request says of a task.
+    Convert a `ReportTask` request to a task report.
 
-    :raises ValueError: a kind that is none.
+    :raises ValueError: the kind is invalid.
     """
     kind = _KINDS.get(request.kind)
     if kind is None:
@@ -104,7 +104,7 @@ def report_from_request(request: ReportTask.Request) -> TaskEnded:
 
 
 def state_to_message(record: TaskRecord) -> TaskState:
-    """Return how a task stands."""
+    """Convert a task record to a `TaskState` message."""
     return to_message(
         TaskState(),
         record,
@@ -118,11 +118,11 @@ def state_to_message(record: TaskRecord) -> TaskState:
 
 
 def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
-    """Return what a robot is to begin, or to go on with."""
+    """Return the order to start or continue a task."""
     task = go.record.task
 
     def from_now(time_ms: int) -> float:
-        # What is over is not 0, which stands for no bound at all.
+        # A time in the past must not become 0, which means no limit.
         return max(0.001, (time_ms - go.clock_ms) / 1000) if time_ms else 0.0
 
     message = TaskMessage(
@@ -145,7 +145,7 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
 
 
 def stop_to_message(stop: TaskStop) -> TaskOrder:
-    """Return what a robot is to stop at."""
+    """Return the order to stop a task."""
     return TaskOrder(
         order=TaskOrder.STOP, award=stop.award, task=TaskMessage(task=stop.task), reason=stop.reason
     )

@@ -1,11 +1,11 @@
-"""How long a node that shuts down waits for its tasks to be handed back."""
+"""Deadline for handing back tasks during shutdown."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 import time
 
-# A node's clock that has not advanced for so long belongs to a paused or ended simulation.
+# If the node clock stalls for this long, the simulation is paused or has ended.
 STALL_S = 0.5
 
 

@@ -1,8 +1,8 @@
 """
 Tasks in consensus_node: services to add, cancel, list and report them, and three topics.
 
-The user's node publishes on `worker` whether the robot takes tasks, and reads on `task_order` which
-ones it is to do; `task_events` has every change of a task.
+The user's node publishes the robot's availability on `worker` and receives its assignments on
+`task_order`. `task_events` carries every task change.
 """
 
 from __future__ import annotations
@@ -41,10 +41,11 @@ from swarm_consensus.runtime.task_events import (
 from swarm_consensus.runtime.task_object_events import TaskAtObjectRequest
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
 
-# How tasks stood last, for subscribers that fall behind.
+# Number of task events queued for slow subscribers.
 EVENTS_DEPTH = 1000
 ORDERS_DEPTH = 20
-# Time to hand tasks back beyond that of the runtime, which keeps to it unless its disk hangs.
+# Margin added to the runtime's timeout for handing back tasks, which it meets unless its disk
+# hangs.
 LEAVE_MARGIN_S = 1.0
 NO_MAP = (
     'this robot has no map of objects; `objects: true` under `consensus` in swarm.yaml gives it one'
@@ -54,7 +55,7 @@ TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStop | DrainResponse
 
 
 class TaskServices(NodePart):
-    """The part of the node for tasks."""
+    """Node part for tasks."""
 
     outputs: ClassVar[tuple[type, ...]] = (
         TaskChanged,
@@ -69,7 +70,7 @@ class TaskServices(NodePart):
         self._robot = context.config.robot
         self._has_objects = context.config.objects
         self._leave_s = context.config.tasks.leave_ns * 1e-9 + LEAVE_MARGIN_S
-        # Whether the tasks of this robot are handed back, and until when that is waited for.
+        # Whether this robot's tasks have been handed back, and the deadline for that.
         self._handed_back = threading.Event()
         self._deadline: DepartureDeadline | None = None
         self._worker_refused = ''
@@ -97,13 +98,13 @@ class TaskServices(NodePart):
         self._destroyers.append(workers.destroy)
 
     def begin(self, driver: Driver) -> None:
-        """Take in reports, and where the robot is."""
+        """Start accepting task reports and worker states."""
         super().begin(driver)
         self._handed_back.clear()
         self._deadline = None
 
     def leave(self, *, heard: bool) -> Callable[[], bool]:
-        """Hand back the tasks of this robot: others get them at once, and not when it is missed."""
+        """Hand back this robot's tasks, so that peers need not wait for it to time out."""
         if self._driver is not None and not self._handed_back.is_set():
             self._driver.put(DrainRequest(heard))
             if self._deadline is None:
@@ -112,7 +113,7 @@ class TaskServices(NodePart):
         return lambda: self._handed_back.is_set() or deadline is None or deadline.expired()
 
     def deliver(self, output: TaskOutput) -> None:
-        """Publish how tasks stand, and what this robot is to do."""
+        """Publish task states and this robot's orders."""
         if isinstance(output, TaskChanged):
             self._events.publish(task_convert.state_to_message(output.record))
         elif isinstance(output, TaskRenewal):
@@ -123,7 +124,7 @@ class TaskServices(NodePart):
         elif isinstance(output, DrainResponse):
             self._handed_back.set()
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def _on_worker(self, message: WorkerState) -> None:
         driver = self._driver

@@ -1,4 +1,4 @@
-"""From the ROS parameters of consensus_node to its settings for tasks."""
+"""Task settings built from the ROS parameters of consensus_node."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def task_settings_from(values: Mapping[str, Any]) -> TaskSettings:
     """
     Return the settings for tasks.
 
-    :raises ValueError: what to change, naming the parameter.
+    :raises ValueError: a parameter is invalid; the message names it and explains the fix.
     """
     try:
         # All other fields have the names of their parameters.

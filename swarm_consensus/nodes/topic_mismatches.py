@@ -1,10 +1,10 @@
 """
 Reports peers that use a topic of a node with another type, or with incompatible QoS.
 
-DDS delivers nothing between such endpoints. Its events do not name the peer or say when the
-mismatch has ended, and Fast DDS sends none for types, so this module reads the ROS graph. A query
-costs in proportion to the whole graph. The topics therefore take turns within a CPU budget: a large
-graph delays the report, and does not raise the load.
+DDS delivers nothing between such endpoints. Its events neither name the peer nor report when the
+mismatch is resolved, and Fast DDS has none for types, so this module reads the ROS graph. A query's
+cost grows with the whole graph, so topics are checked round-robin within a CPU budget: a large
+graph delays the report instead of raising the load.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from rclpy.subscription import Subscription
 PERIOD_S = 2.0
 # Average CPU time for graph queries in one period.
 BUDGET_S = 0.002
-# Endpoints that adapt to their peers have this long to do so.
+# Grace period for endpoints that adapt to their peers.
 GRACE_S = 3.0
 DIAGNOSTICS_DEPTH = 10
 
@@ -36,9 +36,9 @@ _Key = tuple[str, bool]
 
 class TopicMismatches:
     """
-    Checks the topics of a node, and reports in its log and on /diagnostics, until `destroy`.
+    Checks a node's topics and reports mismatches in its log and on /diagnostics.
 
-    :param endpoints: returns the present publishers and subscriptions of the node.
+    :param endpoints: returns the node's current publishers and subscriptions.
     """
 
     def __init__(
@@ -73,7 +73,7 @@ class TopicMismatches:
             try:
                 found = mismatches(self._node, endpoints[key]) if key in endpoints else []
             except InvalidHandle:
-                # Another thread has destroyed the endpoint, which ends its mismatches.
+                # Another thread destroyed the endpoint, so it has no mismatches.
                 found = []
             self._budget_s -= time.thread_time() - start_s
             self._update(key, found, now_s)

@@ -1,7 +1,7 @@
 """
-Taps on what a node publishes itself: DDS need not give a node its own messages.
+Taps that deliver a node's own published messages to it without DDS.
 
-A tap can count as a subscriber, for topics on which nothing is published while nobody listens.
+A tap can count as a subscriber, for topics that are published only while subscribed.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from rclpy.event_handler import PublisherEventCallbacks
 
 
 class TopicTaps:
-    """Taps on the topics of one node, by their full names; put there before the publishers are."""
+    """Taps on one node's topics, by full name; add them before creating the publishers."""
 
     def __init__(self) -> None:
         self._takers: dict[str, list[Callable[[type, Any], object]]] = {}
@@ -23,9 +23,10 @@ class TopicTaps:
 
     def add(self, topic: str, take: Callable[[type, Any], object], *, listens: bool = True) -> None:
         """
-        Have a function called with the type and each message; in the thread that publishes.
+        Register a callback for each message and its type; it runs in the publishing thread.
 
-        :param listens: the tap counts as a subscriber. Else it gets what is published anyway.
+        :param listens: whether the tap counts as a subscriber; otherwise it receives only messages
+            that are published anyway.
         """
         self._takers.setdefault(topic, []).append(take)
         if listens:
@@ -33,22 +34,22 @@ class TopicTaps:
 
     @property
     def left(self) -> set[str]:
-        """Return the topics with a tap that the node does not publish."""
+        """Return the tapped topics that the node does not publish."""
         return set(self._takers)
 
     def clear(self) -> None:
-        """Take all taps away."""
+        """Remove all taps."""
         self._takers.clear()
         self._listeners.clear()
         self._listened.clear()
 
     def begin(self) -> None:
-        """Say that somebody listens."""
+        """Notify the tapped publishers that they have a subscriber."""
         for matched in self._listeners:
             matched(SimpleNamespace(current_count=1))
 
     def options(self, topic: str, options: dict[str, Any]) -> dict[str, Any]:
-        """Return the options of a publisher that is about to be made."""
+        """Return publisher options adjusted to count a tap as a subscriber."""
         events = options.get('event_callbacks')
         matched = None if events is None else events.matched
         if topic not in self._listened or matched is None:
@@ -61,7 +62,7 @@ class TopicTaps:
         return options | {'event_callbacks': PublisherEventCallbacks(matched=count)}
 
     def tap(self, kind: type, topic: str, publisher: Any) -> Any:
-        """Return a publisher that was made, with the taps of its topic."""
+        """Attach a topic's taps to a new publisher and return it."""
         takers = self._takers.pop(topic, None)
         if takers is None:
             return publisher

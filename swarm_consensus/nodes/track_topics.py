@@ -1,7 +1,7 @@
 """
-The things that a robot sees, followed: from `detections_3d` to `tracks`.
+Tracking of the objects that a robot detects: from `detections_3d` to `tracks`.
 
-Messages are taken by their bytes. While a transform is on its way, detections wait for the next
+Messages are received in serialized form. Detections whose transform is missing wait for the next
 message on /tf.
 """
 
@@ -42,19 +42,19 @@ from swarm_consensus.perception.tracking import (
 )
 from swarm_consensus.runtime.driver import Driver
 
-# Best effort hears every driver.
+# Best effort is compatible with every driver.
 DETECTIONS = QoSProfile(
     history=HistoryPolicy.KEEP_LAST, depth=10, reliability=ReliabilityPolicy.BEST_EFFORT
 )
 TRACKS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 DIAGNOSTICS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
 PERIOD_S = 1.0
-# A thing that may be anywhere in a room is of no use to anybody.
+# A track whose position is more uncertain than this is useless.
 DEVIATION_MAX_M = 2.0
 
 
 def settings_from(values: Mapping[str, Any]) -> TrackingSettings:
-    """Return what the parameters of the node say of tracks."""
+    """Build the tracking settings from the node parameters."""
     return TrackingSettings(
         frame=values['tracks_frame'],
         frames=('odom',) if values['map_from_objects'] else STILL_FRAMES,
@@ -71,13 +71,13 @@ def settings_from(values: Mapping[str, Any]) -> TrackingSettings:
 
 
 class TrackTopics(NodePart):
-    """The part of the node for the things that this robot sees."""
+    """Node part that tracks the objects this robot detects."""
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         values = context.values
         self._tracking = Tracking(settings_from(values))
-        # Of what is no detection: transforms, poses, calibrations.
+        # Problems with transforms, poses and calibrations, as opposed to detections.
         self._problems = Problems()
         self._timer: Timer | None = None
         self._one_by_one = MutuallyExclusiveCallbackGroup()
@@ -107,13 +107,13 @@ class TrackTopics(NodePart):
     def _listen(
         self, kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
     ) -> None:
-        """Listen to a topic by the bytes of its messages."""
+        """Subscribe to a topic's serialized messages."""
         self._subscribe(kind, topic, callback, qos, callback_group=self._one_by_one, raw=True)
 
     def _match(
         self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
     ) -> None:
-        """Listen to a topic as it is published."""
+        """Subscribe to a topic with the type and QoS of its publishers."""
         matched = MatchedSubscription(
             self._node, topic, kinds, take, self._problems, self._one_by_one
         )
@@ -121,9 +121,9 @@ class TrackTopics(NodePart):
         self._destroyers.append(matched.destroy)
 
     def begin(self, driver: Driver) -> None:
-        """Begin to track."""
+        """Start tracking."""
         super().begin(driver)
-        # On the machine's clock: a simulation that stands still is worth a diagnosis too.
+        # Use the steady clock so that diagnostics continue while a simulation is paused.
         self._timer = self._node.create_timer(
             PERIOD_S,
             self._on_timer,
@@ -132,7 +132,7 @@ class TrackTopics(NodePart):
         )
 
     def end(self) -> None:
-        """Track no more."""
+        """Stop tracking."""
         super().end()
         if self._timer is not None:
             self._node.destroy_timer(self._timer)
@@ -161,7 +161,7 @@ class TrackTopics(NodePart):
         self._step()
 
     def _is_own(self, step: Step) -> bool:
-        """Return whether this node has published a transform."""
+        """Return whether this node published the transform."""
         return False
 
     def _on_transforms(self, frames: set[str]) -> None:
@@ -174,12 +174,12 @@ class TrackTopics(NodePart):
             self._on_tracks(known)
 
     def _on_tracks(self, known: FrameTracks) -> None:
-        """Tell what is known after a look."""
+        """Publish the tracks after an update."""
         if self._tracks.get_subscription_count():
             self._tracks.publish(tracks_to_serialized(known))
 
     def _state(self) -> dict[str, object]:
-        """Return what more there is to tell in diagnostics."""
+        """Return additional diagnostic values."""
         return {}
 
     def _on_timer(self) -> None:

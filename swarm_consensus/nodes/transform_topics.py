@@ -1,9 +1,9 @@
 """
 Feeds a transform buffer from /tf and /tf_static, and from `tf` and `tf_static` of the robot.
 
-Nav2 publishes the transforms of each robot in its namespace, with the same frame names for all
-robots. A frame on these topics takes precedence. If /tf has a moving frame of the same name too, it
-describes another robot, and is ignored from then on.
+Nav2 publishes each robot's transforms in its namespace, with the same frame names for all robots.
+Frames on these topics take precedence. If /tf also has a dynamic frame of the same name, it
+describes another robot and is ignored from then on.
 """
 
 from __future__ import annotations
@@ -19,8 +19,9 @@ from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.transforms import TransformBuffer
 
 TF, TF_STATIC = '/tf', '/tf_static'
-DEPTH = 100  # as tf2
-# A lost one is bridged by its neighbours, and other robots need not repeat theirs over the radio.
+DEPTH = 100  # same as tf2
+# Best effort: a lost transform is interpolated, and other robots need not retransmit theirs over
+# the radio.
 MOVING = QoSProfile(
     history=HistoryPolicy.KEEP_LAST, depth=DEPTH, reliability=ReliabilityPolicy.BEST_EFFORT
 )
@@ -30,16 +31,16 @@ STATIC = QoSProfile(
     reliability=ReliabilityPolicy.RELIABLE,
     durability=DurabilityPolicy.TRANSIENT_LOCAL,
 )
-# Subscribes to a topic by type, name, callback for the bytes of its messages, and QoS.
+# Subscribe function: takes the type, topic, callback for serialized messages, and QoS.
 Subscribe = Callable[[type, str, Callable[[bytes], None], QoSProfile], Any]
 
 
 class TransformFeed:
     """
-    Puts the transforms of messages into a buffer; see `feed_transforms`.
+    Adds received transforms to a buffer; see `feed_transforms`.
 
-    :ivar topics: those for moving frames: /tf, and then the robot's own if that is another one.
-    :ivar topic: the one of them on which the robot publishes its moving frames.
+    :ivar topics: topics for dynamic transforms: /tf, then the robot's own if it differs.
+    :ivar topic: the topic on which this robot publishes its dynamic transforms.
     """
 
     def __init__(
@@ -60,7 +61,7 @@ class TransformFeed:
         self._ignores_global = False
 
     def take(self, topic: str, static: bool, data: bytes) -> None:
-        """Take a message of a topic."""
+        """Process a serialized TFMessage."""
         is_global = topic in (TF, TF_STATIC)
         if topic == TF and self._ignores_global:
             return
@@ -81,14 +82,14 @@ class TransformFeed:
                 self._buffer.forget(lambda frame, fixed: not (fixed or frame in self._namespaced))
                 return
             steps = [step for step in steps if step.child.lstrip('/') not in self._namespaced]
-        # A message that rearranges the tree may form a circle until its last transform is in.
+        # A message that rearranges the tree may form a cycle until its last transform is added.
         for step in [step for step in steps if self._add(step, static, is_global)]:
             if problem := self._add(step, static, is_global):
                 self._problems.add(problem)
         self._came(frames)
 
     def _add(self, step: Step, static: bool, is_global: bool) -> PerceptionError | None:
-        """Put a transform into the buffer; returns why it does not fit."""
+        """Add a transform to the buffer; return the error if it is rejected."""
         try:
             replaces = self._buffer.add(
                 step.parent, step.child, step.stamp_ns, step.translation, step.rotation, static
@@ -117,10 +118,11 @@ def feed_transforms(
     """
     Keep a buffer up to date.
 
-    :param problems: transforms that are invalid, or do not fit the tree.
-    :param came: called after each message, with the frames that it had transforms of.
-    :param is_own: whether this node has published a transform; such are left out.
-    :param resolve: `resolve_topic_name` of a node in the namespace of a robot; None: there is none.
+    :param problems: collects transforms that are invalid or do not fit the tree.
+    :param came: called after each message with the child frames it contained.
+    :param is_own: returns whether this node published a transform; those are skipped.
+    :param resolve: `resolve_topic_name` of a node in a robot's namespace; None if there is no such
+        node.
     """
     from tf2_msgs.msg import TFMessage
 

@@ -1,4 +1,4 @@
-"""What a node program answers to --help: what it is, and the parameters that it declares."""
+"""The --help text of node programs: a description and the declared parameters."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ WIDTH = 100
 
 def wants_help(arguments: Sequence[str] | None = None) -> bool:
     """
-    Tell whether a command line asks for help; what stands after --ros-args does not count.
+    Return whether a command line asks for help, ignoring anything after --ros-args.
 
-    :param arguments: command line with ROS arguments; None: that of the process.
+    :param arguments: command line including ROS arguments; None uses `sys.argv`.
     """
     for argument in sys.argv if arguments is None else arguments:
         if argument == '--ros-args':
@@ -29,11 +29,11 @@ def wants_help(arguments: Sequence[str] | None = None) -> bool:
 
 def usage(program: str, about: str | None, parameters: Iterable[Parameter]) -> str:
     """
-    Write the answer to --help.
+    Return the --help text.
 
     :param program: name of the executable.
-    :param about: documentation of its module, of which the first paragraph is shown.
-    :param parameters: what the node declares.
+    :param about: module docstring; its first paragraph is shown.
+    :param parameters: parameters that the node declares.
     """
     lines = [
         f'usage: {program} [-h] [--ros-args -r __ns:=/robot_1 -p name:=value '

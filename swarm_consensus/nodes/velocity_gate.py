@@ -1,9 +1,9 @@
 """
-velocity_gate: lets velocities of the controller through to the base, or holds the robot at rest.
+velocity_gate: forwards controller velocities to the base, or holds the robot at rest.
 
-It holds from its start until the robot's consensus_node says that no stop holds, and whenever that
-node is silent. An invalid velocity, a second publisher behind the gate, or a type that it cannot
-follow hold the robot, too. It reports each such hold on `gate_hold`.
+It holds the robot from startup until consensus_node reports that no stop is active, and whenever
+that node is silent. It also holds on an invalid velocity, a second publisher that bypasses the
+gate, or a message type it cannot match, and reports these holds on `gate_hold`.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.velocity_topics import VelocityTopics, twist_of
 from swarm_consensus.protocols.stop import GateOrder, Motion, VelocityGate
 
-# While the gate is shut, the base gets a zero so often; every other time consensus_node is told.
+# Period of zero velocities while the gate is closed; consensus_node gets a report every second
+# period.
 PERIOD_S = 0.05
-# Future is a generic class only from Kilted on, where Nav2 sends TwistStamped.
+# Future is generic only in Kilted and later, where Nav2 sends TwistStamped.
 STAMPED = hasattr(Future, '__class_getitem__')
 # Periods between two checks of the velocity types.
 FOLLOW_TICKS = 5
@@ -42,7 +43,7 @@ class VelocityGateNode(ManagedNode):
     """
     The lifecycle node; docs/stop.md describes it.
 
-    :param arguments: as for rclpy's node.
+    :param arguments: passed to the rclpy node.
     """
 
     def __init__(self, **arguments: Any) -> None:
@@ -75,7 +76,7 @@ class VelocityGateNode(ManagedNode):
             int(silence * 1000), values['linear_at_rest'], values['angular_at_rest']
         )
         reliable = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
-        # This hears every publisher.
+        # Best effort is compatible with every publisher.
         newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
         latched = QoSProfile(
             depth=1,
@@ -90,7 +91,7 @@ class VelocityGateNode(ManagedNode):
         self._holds = self._advertise(String, 'gate_hold', reliable)
         self._subscribe(Odometry, 'odom', self._on_odometry, newest)
         self._subscribe(StopState, 'stop_state', self._on_order, latched)
-        # On the machine's clock: a robot has to stop while a simulated one stands still, too.
+        # Use the steady clock: the robot must stop even while simulated time is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         timer = self.create_timer(PERIOD_S, self._tick, clock=clock)
         self._entities.append(lambda: self.destroy_timer(timer))
@@ -123,7 +124,7 @@ class VelocityGateNode(ManagedNode):
             self._entities.pop()()
         self._gate = None
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def _on_velocity(self, message: Twist | TwistStamped) -> None:
         assert self._gate is not None
@@ -153,16 +154,16 @@ class VelocityGateNode(ManagedNode):
     # -- the gate ---------------------------------------------------------------------------------
 
     def _fault(self) -> str:
-        """Return why the gate is shut by its own decision; '': it is not."""
+        """Return the fault for which the gate closed itself, or '' if there is none."""
         assert self._gate is not None
         return self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
 
     def _reason(self) -> str:
-        """Return why the gate is shut; '': it is open."""
+        """Return why the gate is closed, or '' if it is open."""
         return self._fault() or self._order_reason
 
     def _look(self) -> None:
-        """Hold the robot while the gate is shut, and tell people why when that changes."""
+        """Hold the robot while the gate is closed, and log changes of the reason."""
         reason = self._reason()
         if reason:
             self._halt()

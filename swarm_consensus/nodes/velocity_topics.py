@@ -1,8 +1,8 @@
 """
 The two velocity topics of velocity_gate, each as `Twist` or `TwistStamped`.
 
-The input follows the type of its publishers, and the output that of its subscribers. Fast DDS
-allows a process one type for each topic, so where both are in use the preferred one is taken.
+The input adopts the type of its publishers, and the output that of its subscribers. Fast DDS allows
+one type per topic in a process, so the preferred type wins if both are in use.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ class VelocityTopics:
     """
     The subscription to `cmd_vel_in` and the publisher of `cmd_vel`.
 
-    :param preferred: type at the start, and where both types are in use.
+    :param preferred: type to use initially, and if both types are in use.
     :param fixed: the output always has the preferred type.
-    :ivar mismatches: names each node that cannot exchange velocities with the gate.
-    :ivar broken: the mismatch of a topic on which no node matches; '': there is none.
+    :ivar mismatches: one description per node that cannot exchange velocities with the gate.
+    :ivar broken: mismatch on a topic where no peer matches; '' if there is none.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class VelocityTopics:
         self._node.destroy_publisher(self._output)
 
     def send(self, message: Twist | TwistStamped) -> None:
-        """Publish a velocity in the type of the base."""
+        """Publish a velocity in the message type that the base expects."""
         if self._output is None:
             return
         if self._output.msg_type is Twist:
@@ -63,7 +63,7 @@ class VelocityTopics:
         self._output.publish(message)
 
     def bypass(self) -> str:
-        """Return a text that names the other publishers to the base; '': there are none."""
+        """Return a message naming other publishers to the base, or '' if there are none."""
         found = self._node.get_publishers_info_by_topic('cmd_vel')
         others = sorted({*map(_node_name, found)} - {self._node.get_fully_qualified_name()})
         if not others:
@@ -100,8 +100,8 @@ class VelocityTopics:
         return next((kind for kind in (self._preferred, *_NAMES) if _NAMES[kind] in used), current)
 
     def _retype(self, in_kind: type, out_kind: type) -> None:
-        # The executor keeps a destroyed entity, and so its type, until its next turn. The new one
-        # is therefore created by a later call.
+        # The executor holds a destroyed entity, and thus its type, until its next iteration. A
+        # later call therefore creates the new one.
         if self._input is None:
             with suppress(rclpy_implementation.RCLError):
                 self._input = self._subscribe(in_kind)

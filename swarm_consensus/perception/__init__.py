@@ -1,8 +1,8 @@
 """
-From boxes in a picture to things with a place, and an uncertainty that holds.
+Conversion of image detections to located objects with a calibrated uncertainty.
 
-Rules of this room: no ROS, no clock, no thread; numpy and scipy. Messages and times come in as
-plain numbers, and what cannot be used raises a PerceptionError, which names the counter that it
-goes to. Lengths are in metres, angles in radians, axes by REP-103: x right, y down and z ahead in
-the optical frame of a camera, x ahead and z up elsewhere.
+This package uses numpy and scipy, but no ROS, clocks or threads. Messages and times are passed as
+plain numbers. Unusable input raises a PerceptionError that names its diagnostics counter. Lengths
+are in metres, angles in radians, and axes follow REP-103: x right, y down and z forward in a
+camera's optical frame; x forward and z up elsewhere.
 """

@@ -1,10 +1,10 @@
 """
-Which of one set belongs to which of another, where each has one partner at most, or none.
+Optimal one-to-one assignment between two sets; elements may stay unmatched.
 
-The best total worth is found by shortest augmenting paths (Jonker and Volgenant, "A shortest
-augmenting path algorithm for dense and sparse linear assignment problems", 1987). Pairs that are
-not worth anything are left out first, so what remains falls apart into small groups that are solved
-one by one. That is why this needs no scipy, which would take 50 MB on each robot.
+The total value is maximized with shortest augmenting paths (Jonker and Volgenant, "A shortest
+augmenting path algorithm for dense and sparse linear assignment problems", 1987). Pairs without
+positive value are removed first, which splits the problem into small independent groups. This
+avoids scipy, which would take 50 MB on each robot.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ import math
 
 def assign(pairs: Sequence[tuple[int, int, float]]) -> list[int]:
     """
-    Return the pairs with the largest total worth.
+    Return the pairs with the largest total value.
 
-    :param pairs: row, column, and what the pair is worth more than leaving both alone; finite.
-        Pairs worth nothing or less are never taken. Each pair is named once.
-    :returns: places in `pairs`, in order.
+    :param pairs: unique (row, column, value) triples, where value is the finite gain over leaving
+        both unmatched. Pairs with a value of 0 or less are never chosen.
+    :returns: sorted indices into `pairs`.
     """
     place_of: dict[int, dict[int, int]] = {}
     rows_of: dict[int, list[int]] = {}
@@ -39,12 +39,12 @@ def assign(pairs: Sequence[tuple[int, int, float]]) -> list[int]:
                 continue
         rows, columns = _group(first, place_of, rows_of)
         left.difference_update(rows)
-        # Mostly no two rows want the same column most; nothing is better than that.
+        # Usually each row prefers a different column, which is already optimal.
         wanted = [max(place_of[row].values(), key=lambda place: pairs[place][2]) for row in rows]
         if len({pairs[place][1] for place in wanted}) == len(rows):
             found += wanted
             continue
-        # With costs of 0 for all that is no pair, to have such a partner is to have none.
+        # Missing pairs cost 0, so assigning one is the same as leaving the row unmatched.
         size = max(len(rows), len(columns))
         costs = [[0.0] * size for _ in range(size)]
         for line, row in zip(costs, rows, strict=False):
@@ -60,7 +60,7 @@ def assign(pairs: Sequence[tuple[int, int, float]]) -> list[int]:
 def _group(
     first: int, place_of: dict[int, dict[int, int]], rows_of: dict[int, list[int]]
 ) -> tuple[list[int], list[int]]:
-    """Return the rows and columns that hang together with a row through pairs."""
+    """Return the rows and columns that are connected to a row through pairs."""
     rows, columns, new = {first}, set[int](), [first]
     while new:
         for column in place_of[new.pop()]:
@@ -72,12 +72,12 @@ def _group(
 
 
 def _cheapest(costs: Sequence[Sequence[float]]) -> list[int]:
-    """Return for each row of a square matrix its column in the cheapest complete assignment."""
+    """Return each row's column in the minimum-cost assignment of a square matrix."""
     size = len(costs)
     row_price, column_price = [0.0] * size, [0.0] * size
     row_of = [-1] * size
     for new in range(size):
-        # Dijkstra's search for the cheapest way from the new row to a free column.
+        # Dijkstra search for the cheapest path from the new row to a free column.
         distance = [math.inf] * size
         before = [-1] * size
         done = [False] * size

@@ -1,9 +1,9 @@
 """
-The pinhole model of a camera, from what its driver publishes as sensor_msgs/CameraInfo.
+Pinhole camera model built from sensor_msgs/CameraInfo.
 
-Pixels are those of the picture as it was sent, after binning and region of interest. As everywhere
-in ROS, (0, 0) is the centre of the first pixel. Rays are in the optical frame: x right, y down,
-z ahead.
+Pixel coordinates refer to the published image, after binning and region of interest. As usual in
+ROS, (0, 0) is the centre of the first pixel. Rays are in the optical frame: x right, y down, z
+forward.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ IDENTITY = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0)
 @value
 class Calibration:
     """
-    The fields of a sensor_msgs/CameraInfo, whose comments say what they mean.
+    The fields of a sensor_msgs/CameraInfo; see that message for their meaning.
 
-    :param roi: x_offset, y_offset, width, height; all 0: the whole picture.
+    :param roi: x_offset, y_offset, width, height; all 0 means the whole image.
     """
 
     width: int
@@ -47,10 +47,10 @@ class Camera:
     """
     Turns pixels into rays and back.
 
-    :param rectified: whether the pictures are rectified (`image_rect`): then `p` counts, and there
-        is no distortion. The fourth column of `p` is left out: by CameraInfo.msg the origin of the
-        frame is the optical centre of this camera.
-    :raises PerceptionError: the calibration is none, or not of a kind that is known.
+    :param rectified: whether the images are rectified (`image_rect`); if so, `p` is used, without
+        distortion. Its fourth column is ignored, because CameraInfo.msg puts the frame origin at
+        this camera's optical centre.
+    :raises PerceptionError: the calibration is invalid or of an unknown kind.
     """
 
     def __init__(self, calibration: Calibration, rectified: bool = False) -> None:
@@ -64,7 +64,7 @@ class Camera:
         matrix = np.array(c.p if rectified else c.k).reshape(3, -1)[:, :3]
         self._focal = _focal(matrix, 'p' if rectified else 'k') / binning
         self._centre = (matrix[:2, 2] - (x, y)) / binning
-        # Rows of zeros: a driver that fills in k alone.
+        # `r` is all zeros if the driver fills in only `k`.
         self._rotation = np.eye(3) if rectified or not any(c.r) else _rotation(c.r)
         self._lens: Lens = (
             BrownLens(np.zeros(12)) if rectified else lens_for(c.distortion_model, c.d)
@@ -72,12 +72,12 @@ class Camera:
 
     @property
     def focal(self) -> Floats:
-        """Focal length across and down, in pixels."""
+        """Horizontal and vertical focal length, in pixels."""
         return self._focal
 
     @property
     def angles(self) -> tuple[float, float]:
-        """How far it sees across and up, in rad; for a lens with a wide view rather less."""
+        """Horizontal and vertical field of view in rad; underestimated for wide lenses."""
         across, up = self._focal
         return 2 * math.atan(self.width / 2 / across), 2 * math.atan(self.height / 2 / up)
 
@@ -85,7 +85,7 @@ class Camera:
         """
         Return unit vectors in the optical frame, shape (n, 3), for pixels of shape (n, 2).
 
-        nan where a pixel is so far out that the lens model has no ray for it.
+        The result is NaN for pixels outside the range of the lens model.
         """
         rays = self._lens.to_rays((pixels - self._centre) / self._focal)
         return np.asarray(rays @ self._rotation.T)
@@ -94,7 +94,7 @@ class Camera:
         """
         Return pixels, shape (n, 2), for points in the optical frame, shape (n, 3).
 
-        They may lie outside the picture; nan for points that the camera cannot see.
+        Pixels may lie outside the image, and are NaN for points the camera cannot see.
         """
         plane = self._lens.to_plane(points @ self._rotation)
         return np.asarray(plane * self._focal + self._centre)

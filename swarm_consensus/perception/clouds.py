@@ -14,9 +14,9 @@ Floats = NDArray[np.float64]
 
 # FLOAT32 and FLOAT64 of sensor_msgs/PointField. Integers would need a scale, which no field gives.
 DATATYPES = {7: 'f4', 8: 'f8'}
-# Bounds the time per image. A VGA cloud keeps every fifth point.
+# Limits the processing time per image. A VGA cloud keeps every fifth point.
 POINTS_MAX = 60_000
-# Larger coordinates are markers for "no return", and would overflow. UTM stays below.
+# Larger coordinates mark "no return" and would overflow. UTM coordinates are smaller.
 COORDINATE_MAX_M = 1e8
 
 
@@ -34,7 +34,7 @@ def points_of_cloud(
     Return the valid points of a cloud in its own frame, shape (n, 3).
 
     :param fields: offset and datatype, by name.
-    :raises PerceptionError: it has no x, y and z, or its sizes do not fit each other.
+    :raises PerceptionError: the cloud lacks x, y or z, or its sizes are inconsistent.
     """
     if not all(name in fields and fields[name][1] in DATATYPES for name in 'xyz'):
         raise _bad(f'x, y and z as FLOAT32 or FLOAT64 are needed, among {list(fields)[:10]}')
@@ -63,7 +63,7 @@ def points_of_cloud(
 
 
 def thinned(points: Floats) -> Floats:
-    """Return about POINTS_MAX points or fewer; at random, as a stride can drop lidar rings."""
+    """Subsample to about POINTS_MAX points, randomly, as a stride can drop lidar rings."""
     if len(points) <= POINTS_MAX:
         return points
     return points[np.random.default_rng(0).random(len(points)) < POINTS_MAX / len(points)]

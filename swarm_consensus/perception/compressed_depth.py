@@ -1,5 +1,5 @@
 """
-The codings of the `compressedDepth` transport, other than PNG.
+Decoders for the non-PNG encodings of the `compressedDepth` transport.
 
 RVL is from A. D. Wilson, "Fast Lossless Depth Image Compression" (2017). Pixels alternate between
 runs of zeros and runs of measurements. Each length, and each difference between two measurements,
@@ -16,12 +16,12 @@ from numpy.typing import NDArray
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.surfaces import DepthPicture
 
-# Coding and two quantization parameters; it precedes the PNG or RVL data.
+# Format and two quantization parameters, which precede the PNG or RVL data.
 HEADER = struct.Struct('<iff')
 RVL_SIZE = struct.Struct('<II')
-# A few bytes can claim any size.
+# Size limit, because a tiny message can claim any image size.
 PIXELS_MAX = 20_000_000
-NIBBLES_MAX = 11  # of a 32-bit number
+NIBBLES_MAX = 11  # nibbles in a 32-bit number
 
 
 def dequantize(items: NDArray[np.uint16], header: bytes) -> DepthPicture:
@@ -40,7 +40,7 @@ def dequantize(items: NDArray[np.uint16], header: bytes) -> DepthPicture:
 
 def decode_rvl(data: bytes) -> NDArray[np.uint16]:
     """
-    Return the pixels of width, height and RVL data, shape (height, width).
+    Decode a size header and RVL data into pixels of shape (height, width).
 
     :raises PerceptionError: the data is truncated or does not fit the size.
     """
@@ -68,7 +68,7 @@ def decode_rvl(data: bytes) -> NDArray[np.uint16]:
 
 
 def _numbers(data: bytes) -> NDArray[np.int64]:
-    """Return the numbers in little-endian words, whose highest nibble comes first."""
+    """Decode the numbers packed in little-endian words, highest nibble first."""
     octets = np.frombuffer(data, '<u4', len(data) // 4).astype('>u4').view(np.uint8)
     nibbles = np.stack([octets >> 4, octets & 15], axis=1).ravel()
     ends = np.flatnonzero(nibbles < 8)

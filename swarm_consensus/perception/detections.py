@@ -1,4 +1,4 @@
-"""What a detector found at one moment: places with covariances, labels, and what was in view."""
+"""Detections at one instant: positions, covariances, labels and field of view."""
 
 from __future__ import annotations
 
@@ -14,26 +14,27 @@ from swarm_consensus.perception.errors import PerceptionError
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 
-# Beyond these a standard deviation in m is no measurement, and numbers lose their precision.
+# Valid range of a standard deviation in m; outside it, computations lose precision.
 DEVIATION_MIN, DEVIATION_MAX = 1e-4, 1e3
 ASYMMETRY_MAX = 1e-3
-# The range of the coordinates of tasks and of the shared map.
+# Coordinate limit shared with tasks and the object map.
 POSITION_MAX_M = 1e9
-# A thing hides what is behind it by more than this, in m.
+# Minimum distance in m behind an object for a point to count as occluded.
 BEHIND_MIN = 0.05
 
 
 @dataclass(frozen=True, slots=True)
 class FieldOfView:
     """
-    Where a sensor stood, and what it could see.
+    Pose and field of view of a sensor.
 
-    :param position: of the sensor, in m.
-    :param rotation: matrix from the axes of the sensor (x ahead, y left, z up) to the frame.
-    :param horizontal: field of view from side to side, in rad; 2 pi: all around.
-    :param vertical: field of view from top to bottom, in rad.
-    :param range_m: how far it sees things.
-    :param near_m: what is nearer may fill the picture, or be too near for a depth camera.
+    :param position: sensor position, in m.
+    :param rotation: rotation matrix from sensor axes (x forward, y left, z up) to the frame.
+    :param horizontal: horizontal field of view in rad; 2 pi for a full circle.
+    :param vertical: vertical field of view in rad.
+    :param range_m: maximum detection range.
+    :param near_m: minimum range; closer objects may fill the image or be too close for a depth
+        camera.
     """
 
     position: Floats
@@ -44,7 +45,7 @@ class FieldOfView:
     near_m: float = 0.0
 
     def contains(self, points: Floats) -> Flags:
-        """Return which points [..., 3] are in view, as far as nothing stands before them."""
+        """Return which points [..., 3] are in view, ignoring occlusion."""
         ahead, left, up = np.moveaxis((points - self.position) @ self.rotation, -1, 0)
         level = np.hypot(ahead, left)
         inside = np.abs(np.arctan2(left, ahead)) <= self.horizontal / 2.0
@@ -54,10 +55,10 @@ class FieldOfView:
 
     def hidden(self, points: Floats, things: Floats, sizes: Floats) -> Flags:
         """
-        Return which points [points, 3] stand behind one of some things, as seen by the sensor.
+        Return which points [points, 3] are occluded by one of the given objects.
 
-        :param things: their positions, [things, 3].
-        :param sizes: their diameters, [things].
+        :param things: object positions, [things, 3].
+        :param sizes: object diameters, [things].
         """
         ways = points - self.position
         far = np.maximum(np.linalg.norm(ways, axis=1), 1e-9)
@@ -71,15 +72,15 @@ class FieldOfView:
 @dataclass(frozen=True, slots=True)
 class Detections:
     """
-    What was detected in one picture, scan or message. Places are in one frame that stands still.
+    Detections from one image, scan or message, in one fixed frame.
 
-    :param stamp_ns: when the sensor took the data.
+    :param stamp_ns: capture time of the sensor data.
     :param positions: [detections, 3], in m.
-    :param covariances: of the positions, [detections, 3, 3].
-    :param scores: of each detection: its labels with their scores, from 0 to 1.
-    :param sizes: of the things along each axis in m, [detections, 3]; 0 where it is not known.
-    :param view: None: not known, so that a thing that is missing says nothing.
-    :param origin: position of the sensor, if `view` is None; None: not known.
+    :param covariances: position covariances, [detections, 3, 3].
+    :param scores: label scores from 0 to 1, per detection.
+    :param sizes: object sizes along each axis in m, [detections, 3]; 0 if unknown.
+    :param view: field of view; None if unknown, in which case missed detections are no evidence.
+    :param origin: sensor position, used if `view` is None; None if unknown.
     """
 
     stamp_ns: int
@@ -91,14 +92,14 @@ class Detections:
     origin: Floats | None = None
 
     def offsets(self, positions: Floats) -> Floats:
-        """Return the position of the sensor relative to some positions; 0 if it is not known."""
+        """Return the sensor position relative to each position; zeros if it is unknown."""
         origin = self.origin if self.view is None else self.view.position
         return np.zeros_like(positions) if origin is None else origin - positions
 
 
 def usable(positions: Floats, covariances: Floats) -> tuple[Flags, PerceptionError | None]:
     """
-    Return which places can be used, and what is wrong with the first that cannot.
+    Return a mask of the valid positions, and the error for the first invalid one.
 
     :param positions: [detections, 3].
     :param covariances: [detections, 3, 3].

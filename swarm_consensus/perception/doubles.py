@@ -1,8 +1,8 @@
 """
-One thing that a detector reports twice, as a crate and as a ball.
+Merging of duplicate detections of one object, such as both "crate" and "ball".
 
-Detectors suppress doubles for each label by itself. Two things cannot be in one place, so such
-detections are one, whose labels have the scores of both.
+Detectors suppress duplicates only within each label. Two objects cannot occupy the same space, so
+such detections are merged and keep the label scores of both.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ from numpy.typing import NDArray
 
 Floats = NDArray[np.float64]
 
-# Of their common volume in that of both together.
+# Minimum intersection over union of the two volumes.
 OVERLAP_MIN = 0.5
-# Taken for the size of a thing along each axis where it is not known.
+# Default size along each axis if an object's size is unknown.
 SIZE_M = 0.1
 
 
@@ -24,10 +24,10 @@ def without_doubles(
     positions: Floats, sizes: Floats, scores: Sequence[Mapping[str, float]]
 ) -> tuple[list[int], list[Mapping[str, float]]]:
     """
-    Return which detections to keep, the best of each thing, and the scores of their labels.
+    Return the index of each object's best detection, and the merged label scores.
 
     :param positions: [detections, 3].
-    :param sizes: along the same axes; 0: not known.
+    :param sizes: sizes along the same axes; 0 if unknown.
     """
     half = np.where(sizes > 0.0, sizes, SIZE_M) / 2.0
     # Axes first: numpy is slow along a last dimension of 3.
@@ -44,7 +44,7 @@ def without_doubles(
     for number in np.argsort(highest, kind='stable')[::-1].tolist():
         labels = scores[number]
         for best in found:
-            # With the same label they are two, which stand closely together.
+            # Overlapping detections with the same label are two adjacent objects.
             if overlap[number, best] and not labels.keys() & found[best].keys():
                 found[best] = {**found[best], **labels}
                 break

@@ -1,4 +1,4 @@
-"""What a sensor or a transform lacks: counted, said with its reason, and gone on from."""
+"""Recoverable sensor and transform errors, which are counted and reported."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from collections import Counter
 
 class PerceptionError(Exception):
     """
-    Something that came from outside cannot be used; the text says what to change.
+    External input is unusable; the message explains the fix.
 
-    :param counter: what diagnostics count it as.
+    :param counter: name of the diagnostics counter.
     """
 
     def __init__(self, counter: str, text: str) -> None:
@@ -19,10 +19,10 @@ class PerceptionError(Exception):
 
 class Problems:
     """
-    What could not be used.
+    Counts and reasons of rejected input.
 
-    :ivar counts: how many detections, transforms or pictures, by reason.
-    :ivar reasons: the newest of each in full.
+    :ivar counts: number of rejected detections, transforms or images, by counter.
+    :ivar reasons: latest error message, by counter.
     """
 
     def __init__(self) -> None:
@@ -30,6 +30,6 @@ class Problems:
         self.reasons: dict[str, str] = {}
 
     def add(self, error: PerceptionError, count: int = 1) -> None:
-        """Count something that is left out."""
+        """Count rejected input."""
         self.counts[error.counter] += count
         self.reasons[error.counter] = str(error)

@@ -1,9 +1,9 @@
 """
-How certain an object and its label are, given the scores of a detector.
+Confidence in an object's existence and label, derived from detector scores.
 
-A detector repeats its mistakes, so images from one viewpoint are one observation with their mean
-score. Viewpoints and robots add evidence, but they share the detector, so each further one counts
-half as much as the one before. The rule lies between Dempster's rule for independent sources and
+A detector repeats its mistakes, so images from one viewpoint count as one observation with their
+mean score. More viewpoints and robots add evidence, but they share the detector, so each counts
+half as much as the previous one. The rule lies between Dempster's rule for independent sources and
 the cautious rule for dependent ones (Denoeux, "Conjunctive and disjunctive combination of belief
 functions induced by nondistinct bodies of evidence", 2008).
 
@@ -23,23 +23,23 @@ Indices = NDArray[np.intp]
 
 DISCOUNT = 0.5
 VIEWPOINTS_MAX = 6
-# A viewpoint is new if the sensor has moved by this share of its distance: 44 degrees around the
+# A viewpoint is new if the sensor has moved by this fraction of its distance: 44 degrees around the
 # object, or 1.75 times as near or far.
 NEW_VIEWPOINT = 0.75
 # Close to an object, the error of its position would otherwise look like a new viewpoint.
 DISTANCE_MIN_M = 0.5
-# The mean score follows about this many images. A viewpoint with a single image counts half.
+# The mean score averages about this many images. A viewpoint with a single image counts half.
 IMAGES_MAX, IMAGES_FULL = 30.0, 2.0
-# Keeps the shares of labels defined when all scores are tiny.
+# Keeps the label probabilities defined when all scores are tiny.
 ODDS_MIN = 1e-12
 
 
 def combined(odds: Floats, objects: Indices, count: int) -> Floats:
     """
-    Return the odds of objects from those of their sources: [count, labels].
+    Combine the odds of sources into odds per object, [count, labels].
 
-    :param odds: of each source, [sources, labels].
-    :param objects: the object that each source is about, from 0 to `count`.
+    :param odds: odds of each source, [sources, labels].
+    :param objects: object index of each source, from 0 to `count`.
     """
     width = odds.shape[1]
     rows, labels = np.nonzero(odds)
@@ -93,11 +93,11 @@ class Viewpoints:
         self.add(np.arange(known, known + count), offsets, scores)
 
     def add(self, objects: Indices, offsets: Floats, scores: Floats) -> None:
-        """Add one detection to each of some objects."""
+        """Add one detection to each of the given objects."""
         known, used = self._offsets[objects], self._images[objects] > 0.0
         distance = np.minimum(_length(known), _length(offsets)[:, None])
         moved = _length(known - offsets[:, None]) / np.maximum(distance, DISTANCE_MIN_M)
-        # An unused slot wins over all viewpoints that are further away than a new one.
+        # Prefer an unused slot to any viewpoint beyond the NEW_VIEWPOINT threshold.
         slots = np.where(used, moved, NEW_VIEWPOINT).argmin(axis=1)
         at = objects, slots
         images = np.minimum(self._images[at] + 1.0, IMAGES_MAX)
@@ -107,7 +107,7 @@ class Viewpoints:
         self._update(objects)
 
     def keep(self, objects: Indices) -> None:
-        """Drop all other objects."""
+        """Keep only the given objects."""
         self.odds, self._offsets = self.odds[objects], self._offsets[objects]
         self._images, self._scores = self._images[objects], self._scores[objects]
 

@@ -1,9 +1,9 @@
 """
-The recent transforms of one frame, and the times at which they contradict each other.
+Recent transforms of one frame, with detection of conflicting publishers.
 
-A message does not say which node sent it, so a contradiction is detected from the values: the frame
-jumps faster than a robot moves, back to where it was a moment ago, and does so repeatedly. A single
-jump, such as the correction of a localization or a new parent, is no contradiction.
+Messages do not identify their sender, so conflicts are detected from the values: the frame
+repeatedly jumps, faster than a robot can move, back to a recent pose. A single jump, such as a
+localization correction or a new parent, is not a conflict.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ from swarm_consensus.protocols.values import value
 SECOND = 1_000_000_000
 # This many consecutive outdated stamps mean that a simulation or recording has restarted.
 BEHIND_MAX = 10
-# Smaller differences between two poses are within the noise of a localization.
+# Smaller differences between two poses count as localization noise.
 NOISE_M, NOISE_RAD = 0.25, 0.25
-# A change is a jump if it exceeds the noise so many times per second: 3 m/s or 3 rad/s.
+# Jump threshold in multiples of the noise per second: 3 m/s or 3 rad/s.
 JUMP_RATE = 12.0
-# A jump goes back if it ends this close to an earlier pose, as a share of its length.
+# A jump counts as a return if it ends within this fraction of its length from an earlier pose.
 RETURN_SHARE = 1 / 3
-# Limits of the search for that pose. The time is also the longest pause within one conflict.
+# Search limits for the earlier pose. The time is also the longest pause within one conflict.
 RETURN_NS, RETURN_SAMPLES = 3 * SECOND, 64
 CONFLICTS_MAX = 16
 
@@ -44,12 +44,12 @@ class Sample:
         return Transform(matrix(self.rotation), np.array(self.translation))
 
     def angle_to(self, other: Sample) -> float:
-        """Return the angle between two orientations, rad."""
+        """Return the angle between two orientations, in rad."""
         (a, b, c, d), (e, f, g, h) = self.rotation, other.rotation
         return 2.0 * math.acos(min(abs(a * e + b * f + c * g + d * h), 1.0))
 
     def difference(self, other: Sample) -> float:
-        """Return how much two poses differ, in multiples of the noise; inf for another parent."""
+        """Return the pose difference in multiples of the noise; inf if the parents differ."""
         if self.parent != other.parent:
             return math.inf
         distance = math.dist(self.translation, other.translation)
@@ -75,8 +75,8 @@ class FrameHistory:
     """
     The transforms of one frame; `stamps` is sorted and has no duplicates.
 
-    :param window_ns: how far back a moving frame is kept.
-    :param samples_max: bounds the memory. At high rates, older samples are thinned out.
+    :param window_ns: how much history is kept for a dynamic frame.
+    :param samples_max: memory limit. At high rates, older samples are thinned out.
     """
 
     def __init__(self, static: bool, window_ns: int, samples_max: int) -> None:
@@ -94,7 +94,7 @@ class FrameHistory:
         return self.samples[self.stamps[-1]]
 
     def add(self, stamp_ns: int, sample: Sample) -> None:
-        """Take a transform."""
+        """Add a transform."""
         if self.static:
             self.stamps, self.samples = [stamp_ns], {stamp_ns: sample}
             return
@@ -111,7 +111,7 @@ class FrameHistory:
         if stamp_ns not in self.samples:
             insort(self.stamps, stamp_ns)
         self.samples[stamp_ns] = sample
-        # In batches, because each cut rebuilds the list.
+        # Trim in batches, because each trim rebuilds the list.
         is_long = self.stamps[0] < self.stamps[-1] - self._window_ns * 5 // 4
         if is_long or len(self.stamps) >= self._samples_max:
             self._trim()
@@ -132,7 +132,7 @@ class FrameHistory:
         before, after = self.stamps[index - 1], self.stamps[index]
         one, two = self.samples[before], self.samples[after]
         if one.parent != two.parent:
-            return one  # as tf2
+            return one  # same as tf2
         ratio = (stamp_ns - before) / (after - before)
         x, y, z = (
             a + ratio * (b - a) for a, b in zip(one.translation, two.translation, strict=True)
@@ -169,7 +169,7 @@ class FrameHistory:
         self._conflicts.append(Conflict(left_ns, back_ns, poses, repeated))
 
     def _trim(self) -> None:
-        """Drop what is older than the window, and thin out all but the newest samples."""
+        """Drop samples older than the window, and thin out all but the newest."""
         stamps = self.stamps[bisect_left(self.stamps, self.stamps[-1] - self._window_ns) :]
         if len(stamps) > self._samples_max * 3 // 4:
             recent = max(self._samples_max // 4, 1)

@@ -1,9 +1,9 @@
 """
-Normal distributions of places, many at once: covariances are [..., 3, 3] and positive definite.
+Batched 3D Gaussians; covariances are [..., 3, 3] and positive definite.
 
-They are factored as L D L^T, entry by entry: numpy's own routines call LAPACK once for each matrix,
-and the adjugate loses all digits where a place is known to centimetres across and to hundreds of
-metres along.
+Covariances are factored element-wise as L D L^T. numpy's routines call LAPACK once per matrix, and
+the adjugate loses all precision if a position is known to centimetres in one direction and to
+hundreds of metres in another.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from numpy.typing import NDArray
 
 Floats = NDArray[np.float64]
 
-# Squared distance in which two places of one thing fall 999 times in 1,000 (chi-square, 3 axes).
+# 99.9 % gate on the squared distance between two positions of one object (chi-square, 3 degrees of
+# freedom).
 GATE = 16.27
 LOG_2PI = math.log(2.0 * math.pi)
 
@@ -30,7 +31,7 @@ def _factors(covariances: Floats) -> tuple[Floats, Floats, Floats, Floats, Float
 
 
 def inverse(covariances: Floats) -> Floats:
-    """Return the inverse of each."""
+    """Return the inverse of each covariance."""
     u, v, w, first, second, third = _factors(covariances)
     t = u * w - v
     zz = 1.0 / third
@@ -43,9 +44,9 @@ def inverse(covariances: Floats) -> Floats:
 
 def distance_and_density(apart: Floats, covariances: Floats) -> tuple[Floats, Floats]:
     """
-    Return the squared Mahalanobis distance and the natural-log density of places.
+    Return the squared Mahalanobis distances and natural-log densities of positions.
 
-    :param apart: from their means, [..., 3].
+    :param apart: offsets from the means, [..., 3].
     """
     u, v, w, first, second, third = _factors(covariances)
     x = apart[..., 0]

@@ -1,4 +1,4 @@
-"""The labels that detectors name, as columns of arrays. The first column is for all others."""
+"""Mapping of detector labels to array columns; column 0 collects all other labels."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ Floats = NDArray[np.float64]
 LABELS_MAX = 2_000
 # No detector is always right, whatever it claims.
 SCORE_MAX = 0.98
-# Stands in for scores that are no probabilities. Such an object reaches the map, and needs several
+# Substitute for scores that are not probabilities. Such an object enters the map, but needs several
 # viewpoints to become DECIDED.
 SCORE_UNKNOWN = 0.55
 
@@ -22,8 +22,8 @@ class LabelTable:
     """
     Converts the scores of detections to arrays: [detections, 1 + labels].
 
-    :param error: how often the label of a detection is wrong.
-    :ivar names: labels in the order in which they were first named.
+    :param error: probability that a detection has the wrong label.
+    :ivar names: labels in order of first appearance.
     """
 
     def __init__(self, error: float) -> None:
@@ -44,7 +44,7 @@ class LabelTable:
         return np.asarray(result / np.maximum(result.sum(axis=1, keepdims=True) / SCORE_MAX, 1.0))
 
     def likelihoods_of(self, scores: Floats) -> Floats:
-        """Return how likely each label makes detections with these scores, for association."""
+        """Return the likelihood of these scores under each label, for data association."""
         shares = scores / scores.sum(axis=1, keepdims=True)
         return np.asarray((1.0 - self._error) * shares + self._error / scores.shape[1])
 

@@ -1,10 +1,10 @@
 """
-Pose of a robot and places of landmarks as one state, in the plane.
+Joint planar state of a robot's pose and the landmark positions.
 
-An extended Kalman filter (Smith, Self and Cheeseman, "Estimating uncertain spatial relationships in
-robotics", 1990): what is seen again corrects the pose, and all landmarks that were seen from it.
-Odometry is wrong in the same way all the time, as wheels are smaller than their data sheet says. So
-the scales of ways and of turns belong to the state, too.
+This is an extended Kalman filter (Smith, Self and Cheeseman, "Estimating uncertain spatial
+relationships in robotics", 1990): re-observing a landmark corrects the pose and all landmarks seen
+from it. Odometry has systematic errors, such as wheels smaller than specified, so the state also
+includes scale errors for distance and rotation.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 Floats = NDArray[np.float64]
 
-# Before the landmarks stand x, y, heading, and the errors of the scales of ways and of turns.
+# State entries before the landmarks: x, y, heading, and the distance and rotation scale errors.
 BASE = 5
-# No place is known better, in m.
+# Minimum position uncertainty, in m.
 LEAST_M = 1e-3
 SMALL = 1e-12
 
@@ -27,12 +27,12 @@ SMALL = 1e-12
 @dataclass(frozen=True, slots=True)
 class OdometryError:
     """
-    How far odometry is off; standard deviations grow with the root of a way.
+    Odometry error model; standard deviations grow with the square root of the motion.
 
-    :param way: in m after 1 m.
-    :param turn: in rad after 1 rad.
-    :param drift: of the heading, in rad after 1 m.
-    :param scale: of all ways and of all turns, as a share.
+    :param way: distance error in m after 1 m.
+    :param turn: rotation error in rad after 1 rad.
+    :param drift: heading drift in rad after 1 m.
+    :param scale: relative scale error of all distances and rotations.
     """
 
     way: float = 0.05
@@ -44,12 +44,12 @@ class OdometryError:
 @dataclass(frozen=True, slots=True)
 class Step:
     """
-    Where a robot is by its odometry, as seen from where it was.
+    Odometry motion of a robot, relative to its previous pose.
 
-    :param ahead: in m along its axes of then; `left` likewise.
-    :param turn: in rad.
-    :param way: how far it has gone for that, in m.
-    :param turned: and by how much in all, to both sides.
+    :param ahead: forward displacement in m in the previous robot frame; `left` is the lateral one.
+    :param turn: heading change in rad.
+    :param way: path length in m.
+    :param turned: total rotation, summed over both directions.
     """
 
     ahead: float = 0.0
@@ -59,7 +59,7 @@ class Step:
     turned: float = 0.0
 
     def then(self, ahead: float, left: float, turn: float) -> Step:
-        """Return this step and one more: a way along the axes of the robot, and a turn."""
+        """Return this step followed by a translation in the robot frame and a turn."""
         x, y = (rotation(self.turn) @ (ahead, left)).tolist()
         return Step(
             self.ahead + x,
@@ -71,13 +71,13 @@ class Step:
 
 
 def rotation(heading: float) -> Floats:
-    """Return the matrix that turns directions by an angle."""
+    """Return the 2D rotation matrix for an angle."""
     cosine, sine = math.cos(heading), math.sin(heading)
     return np.array([[cosine, -sine], [sine, cosine]])
 
 
 def _rigid(places: Floats) -> Floats:
-    """Return the derivative of places [n, 2] by a shift and a turn about the origin: [2 n, 3]."""
+    """Return the [2 n, 3] Jacobian of points [n, 2] for shift and rotation about the origin."""
     motion = np.zeros((places.size, 3))
     motion[0::2, 0] = motion[1::2, 1] = 1.0
     motion[0::2, 2], motion[1::2, 2] = -places[:, 1], places[:, 0]
@@ -88,13 +88,13 @@ def _fit(motion: Floats, weights: Floats) -> Floats:
     """Return the matrix that fits a shift and a turn to displacements; `motion` from `_rigid`."""
     weighted = motion * weights[:, None]
     held = weighted.T @ motion
-    # Things that all stand in one place, as on a table, hold no heading.
+    # Regularize: objects at a single position, as on a table, do not constrain the heading.
     held += SMALL * np.trace(held) * np.eye(3)
     return np.asarray(np.linalg.solve(held, weighted.T))
 
 
 class LandmarkFilter:
-    """The state of one robot, in a frame that begins where it did."""
+    """EKF state of one robot, in a frame whose origin is its start pose."""
 
     def __init__(self, error: OdometryError) -> None:
         self._error = error
@@ -111,17 +111,17 @@ class LandmarkFilter:
 
     @property
     def places(self) -> Floats:
-        """Return where the landmarks are, [landmarks, 2]."""
+        """Return the landmark positions, [landmarks, 2]."""
         return self._mean[BASE:].reshape(-1, 2).copy()
 
     @property
     def covariances(self) -> Floats:
         """
-        Return how far each place may be off beside the others, [landmarks, 2, 2].
+        Return each landmark's covariance relative to the others, [landmarks, 2, 2].
 
-        The frame is an arbitrary one. So what moves or turns all landmarks together is taken out
-        (Baarda, "S-transformations and criterion matrices", 1973), or a robot that has driven
-        blindly at first would seem to know nothing.
+        The frame is arbitrary, so any shift or rotation common to all landmarks is removed (Baarda,
+        "S-transformations and criterion matrices", 1973). Otherwise a robot that first drove
+        without landmarks would seem to know nothing.
         """
         own = np.arange(2 * len(self)).reshape(-1, 2)
         found = self._beside_each_other()[3:, 3:]
@@ -129,23 +129,23 @@ class LandmarkFilter:
 
     @property
     def pose_covariance(self) -> Floats:
-        """Return how far the pose may be off beside the landmarks, [3, 3], as in `covariances`."""
+        """Return the pose covariance [3, 3] relative to the landmarks; see `covariances`."""
         return self._beside_each_other()[:3, :3]
 
     def _beside_each_other(self) -> Floats:
-        """Return the covariance of pose and landmarks in a frame that the landmarks hold."""
+        """Return the pose and landmark covariance in a frame anchored to the landmarks."""
         count = len(self)
         rows = np.delete(np.arange(len(self._mean)), np.arange(3, BASE))
         whole = self._covariance[np.ix_(rows, rows)]
         if count < 2:
             return np.asarray(whole)
         middle = self.places.mean(axis=0)
-        # What shifting and turning the frame does to each.
+        # Effect of shifting and rotating the frame on each state entry.
         together = np.vstack(
             (_rigid(self._mean[None, :2] - middle), (0.0, 0.0, 1.0), _rigid(self.places - middle))
         )
         found = whole
-        # The second time, those that are known well hold the frame.
+        # In the second pass, the most certain landmarks anchor the frame.
         for _ in range(2):
             spread = np.diagonal(found)[3:].reshape(-1, 2).sum(axis=1) + LEAST_M**2
             left = np.eye(len(whole))
@@ -157,21 +157,21 @@ class LandmarkFilter:
         return BASE + np.arange(2 * len(self)).reshape(-1, 2)
 
     def copy(self) -> LandmarkFilter:
-        """Return another one that knows the same."""
+        """Return an independent copy."""
         twin = LandmarkFilter(self._error)
         twin._mean, twin._covariance = self._mean.copy(), self._covariance.copy()
         return twin
 
     @property
     def scales(self) -> tuple[float, float]:
-        """Return by which shares ways and turns are longer than odometry says."""
+        """Return the fractions by which distances and rotations exceed the odometry."""
         way, turn = self._mean[3:BASE].tolist()
         return way, turn
 
     def move(self, step: Step) -> None:
-        """Let the robot go a way by its odometry."""
+        """Apply an odometry step to the state."""
         heading, way_scale, turn_scale = self._mean[2:BASE].tolist()
-        # Half of a turn that was another one turns the way, too.
+        # Half of the rotation error also rotates the displacement.
         x, y = (rotation(heading + turn_scale * step.turn / 2.0) @ (step.ahead, step.left)).tolist()
         longer = 1.0 + way_scale
         jacobian = np.eye(BASE)
@@ -191,11 +191,11 @@ class LandmarkFilter:
         covariance[:2, :2] += heading_variance * np.outer(lever[:2], lever[:2]) / 3.0
 
     def slip(self, way: float, turn: float) -> None:
-        """Take the robot to be elsewhere, with such standard deviations in m and rad."""
+        """Add pose uncertainty, with standard deviations in m and rad."""
         self._covariance[(0, 1, 2), (0, 1, 2)] += (way**2, way**2, turn**2)
 
     def expected(self) -> tuple[Floats, Floats]:
-        """Return where landmarks are along the axes of the robot, with covariances."""
+        """Return the landmark positions in the robot frame, with covariances."""
         places, by = self._derivatives()
         count = len(self)
         rows = np.concatenate((np.tile(np.arange(3), (count, 1)), self._rows()), axis=1)
@@ -203,7 +203,7 @@ class LandmarkFilter:
         return places, np.asarray(by @ part @ by.swapaxes(1, 2))
 
     def _derivatives(self) -> tuple[Floats, Floats]:
-        """Return landmarks along the axes of the robot, and that by pose and place: [n, 2, 5]."""
+        """Return landmarks in the robot frame, and their [n, 2, 5] pose and position Jacobians."""
         back = rotation(float(self._mean[2])).T
         places = (self.places - self._mean[:2]) @ back.T
         by = np.zeros((len(places), 2, 5))
@@ -221,10 +221,11 @@ class LandmarkFilter:
         rounds: int = 1,
     ) -> None:
         """
-        Take in where a landmark was seen, along the axes of the robot.
+        Update the state with a landmark observation in the robot frame.
 
-        :param alone: correct nothing but this landmark (a Schmidt-Kalman update), as it may move.
-        :param rounds: of an iterated update; more than one where the heading may be far off.
+        :param alone: correct only this landmark (a Schmidt-Kalman update), because it may be
+            moving.
+        :param rounds: number of update iterations; use more than one if the heading may be far off.
         """
         own = slice(BASE + 2 * landmark, BASE + 2 + 2 * landmark)
         before = self._mean
@@ -242,14 +243,14 @@ class LandmarkFilter:
         self._shrink(gain, across, spread)
 
     def _shrink(self, gain: Floats, across: Floats, spread: Floats) -> None:
-        """Take what a measurement has told out of the covariance, for any gain."""
+        """Apply a measurement update to the covariance; valid for any gain."""
         half = gain @ (across.T - spread @ gain.T / 2.0)
         self._covariance = self._covariance - half - half.T
-        # What is not symmetric would grow.
+        # Symmetrize the covariance, or rounding errors would grow.
         self._covariance = (self._covariance + self._covariance.T) / 2.0
 
     def begin(self, place: Floats, covariance: Floats) -> None:
-        """Take a thing that was seen along the axes of the robot for a new landmark, the last."""
+        """Append a new landmark from an observation in the robot frame."""
         turn = rotation(float(self._mean[2]))
         way = turn @ place
         derivative = np.zeros((2, len(self._mean)))
@@ -260,12 +261,12 @@ class LandmarkFilter:
         self, places: Floats, variances: Floats, anchors: NDArray[np.intp], weights: Floats
     ) -> None:
         """
-        Append landmarks whose places were found by fitting another map to some of this one.
+        Append landmarks located by fitting another map to anchors in this one.
 
         They shift and turn with these anchors when the anchors are corrected.
 
-        :param variances: of the places relative to the anchors, along each axis.
-        :param weights: of the anchors in the fit.
+        :param variances: per-axis position variances relative to the anchors.
+        :param weights: weights of the anchors in the fit.
         """
         middle = self.places[anchors].mean(axis=0)
         motion = _rigid(self.places[anchors] - middle)
@@ -275,7 +276,7 @@ class LandmarkFilter:
         self._append(places.ravel(), derivative, np.diag(np.repeat(variances, 2)))
 
     def _append(self, mean: Floats, derivative: Floats, noise: Floats) -> None:
-        """Extend the state by values that depend on it, and have some noise of their own."""
+        """Extend the state with values that depend on it and have independent noise."""
         across = derivative @ self._covariance
         self._covariance = np.block(
             [[self._covariance, across.T], [across, across @ derivative.T + noise]]
@@ -283,7 +284,7 @@ class LandmarkFilter:
         self._mean = np.append(self._mean, mean)
 
     def gaps(self) -> tuple[Floats, Floats]:
-        """Return the ways between all landmarks, [n, n, 2], and their covariances."""
+        """Return the offsets between all landmarks, [n, n, 2], and their covariances."""
         count, places = len(self), self.places
         blocks = self._covariance[BASE:, BASE:].reshape(count, 2, count, 2).swapaxes(1, 2)
         own = blocks[np.arange(count), np.arange(count)]
@@ -291,9 +292,9 @@ class LandmarkFilter:
 
     def join(self, one: int, other: int, deviation: float) -> None:
         """
-        Take in that two landmarks are in one place.
+        Apply the constraint that two landmarks coincide.
 
-        :param deviation: how exactly they are in one place, in m.
+        :param deviation: standard deviation of the constraint, in m.
         """
         derivative = np.zeros((2, len(self._mean)))
         derivative[:, self._rows()[one]], derivative[:, self._rows()[other]] = -np.eye(2), np.eye(2)
@@ -304,6 +305,6 @@ class LandmarkFilter:
         self._shrink(gain, across, spread)
 
     def keep(self, landmarks: NDArray[np.intp]) -> None:
-        """Forget all other landmarks."""
+        """Keep only the given landmarks."""
         rows = np.append(np.arange(BASE), self._rows()[landmarks])
         self._mean, self._covariance = self._mean[rows], self._covariance[np.ix_(rows, rows)]

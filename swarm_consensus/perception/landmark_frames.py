@@ -1,14 +1,14 @@
 """
-Where the frame of a robot is in the common one, found by the landmarks that others have seen, too.
+Alignment of a robot's frame with the common frame, using shared landmarks.
 
-Robots whose frames hang together have one map of landmarks. A robot is aligned with that map and
-not with each other robot (alignment.py): it has more of what the robot has seen. At first each
-robot is alone, and groups are joined as soon as that is clear. Once found, a transform is only
-fitted anew, so that it follows a frame that drifts.
+Robots with connected frames share one landmark map. A robot is aligned with that map (alignment.py)
+rather than with each peer, because it covers more of what the robot has seen. Each robot starts
+alone, and groups merge once the match is unambiguous. A known transform is only refitted, so that
+it follows a drifting frame.
 
-The first robots that fit together found a common frame. Of several frames the oldest counts, and in
-that the robot which has known its place for longest holds still; the others follow it. So the frame
-lasts, whoever starts again, and both parts of a split swarm keep it.
+The first robots that align create a common frame. The oldest frame wins, and within it the robot
+that has been localized longest is the reference for the others. The frame thus survives any robot's
+restart, and both sides of a partitioned swarm keep it.
 """
 
 from __future__ import annotations
@@ -32,31 +32,32 @@ from swarm_consensus.perception.object_map.frames import FrameName, frame_name, 
 from swarm_consensus.perception.object_map.identities import Remembered
 from swarm_consensus.perception.object_map.pages import Placement
 
-# Least time between two searches for the transform of the same two groups, and how many at once.
+# Minimum interval between transform searches for a pair of groups, and maximum searches per call.
 SEARCH_US, SEARCHES_MAX = 5 * US, 10
-# How many third groups are tried for a transform that is only likely, and how many times the usual
-# evidence confirms it.
+# Number of third groups tried to confirm an uncertain transform, and the required multiple of the
+# usual evidence.
 THIRDS_MAX, CONFIRMING = 3, 1.5
-# Labels that one robot is sure of may be wrong all the same.
+# Probability that a label is wrong although a robot is certain of it.
 LABEL_ERROR = 0.02
 STILL = Alignment(0.0, np.zeros(2), (), 0.0, 0.0)
-# The first robot of a group founds a frame; if it does not see that it should, another one does.
+# The first robot of a group creates the frame; if it has not done so after this time, another one
+# does.
 FOUNDED_US = 5 * US
-# Smaller corrections of a transform are not worth telling the others, in m.
+# Smaller corrections of a transform are not published, in m.
 TOLERANCE_M = 0.01
-# So long a robot is where it was although its landmarks no longer fit to those of others.
+# How long a robot keeps its placement after its landmarks stop matching those of its peers.
 LOST_US = 20 * US
-# What an earlier boot of this robot knew stands beside the other robots; none has such a name.
+# Pseudo robot name for the objects saved by an earlier boot; no real robot has this name.
 MEMORY = ''
 MEMORY_M = 0.1
-# A map that is built on odometry is bent by about this much, in m. No rigid transform removes that.
-# Unless the placement says so, one object of two robots is taken for two.
+# Typical distortion of an odometry-based map in m, which no rigid transform removes. Unless the
+# placement includes it, an object seen by two robots is counted twice.
 BEND_M = 0.15
 
 
 @dataclass(frozen=True, slots=True)
 class Memory:
-    """What an earlier boot knew: objects, and the common frame that they are in."""
+    """Objects saved by an earlier boot, and the common frame that they are in."""
 
     frame: FrameName
     objects: tuple[Remembered, ...]
@@ -65,11 +66,11 @@ class Memory:
 @dataclass(slots=True, eq=False)
 class _Group:
     """
-    Robots whose frames hang together.
+    Robots whose frames are aligned with each other.
 
-    :param ways: from the frame of each to that of the first, in the order in which they came.
-    :param known: their landmarks, in that frame.
-    :param voters: how many of them have seen each.
+    :param ways: transform from each robot's frame to that of the first, in joining order.
+    :param known: the group's landmarks, in the first robot's frame.
+    :param voters: number of robots that have seen each landmark.
     """
 
     ways: dict[str, Alignment]
@@ -82,7 +83,7 @@ class _Group:
         return cls({robot: STILL}, known, np.ones(len(known), np.int64))
 
     def join(self, other: _Group, way: Alignment) -> None:
-        """Take in another group, whose frame is there."""
+        """Merge another group, given the transform from its frame."""
         self.known, self.voters = _together(self, other, way)
         for name, its_way in other.ways.items():
             self.ways[name] = way.after(its_way)
@@ -92,9 +93,10 @@ class Frames:
     """
     The frames of all robots, as one robot knows them.
 
-    :ivar placed: where the frame of this robot is in the common one; None: that is not known.
-    :ivar reason: why not.
-    :ivar is_stray: whether others fit together, and this robot with none of them: its map is bent.
+    :ivar placed: placement of this robot's frame in the common frame; None if unknown.
+    :ivar reason: reason why the placement is unknown.
+    :ivar is_stray: whether other robots align with each other but not with this one, so its map is
+        distorted.
     """
 
     def __init__(
@@ -118,14 +120,14 @@ class Frames:
         self._together_us: int | None = None
 
     def restart(self) -> None:
-        """Forget the frame of this robot, which has begun a new one."""
+        """Discard this robot's frame after it has started a new one."""
         for group in self._groups:
             group.ways.pop(self._robot, None)
         self._begin()
 
     @property
     def mates(self) -> tuple[str, ...]:
-        """Return the other robots whose frames hang together with that of this one."""
+        """Return the other robots whose frames are aligned with this one's."""
         return tuple(sorted(self._group().keys() - {self._robot, MEMORY}))
 
     @property
@@ -135,7 +137,7 @@ class Frames:
         return {name: ways[self._robot].inverse().after(ways[name]) for name in self.mates}
 
     def team_landmarks(self) -> Landmarks | None:
-        """Return the landmarks of the group in the frame of this robot; None: it is alone."""
+        """Return the group's landmarks in this robot's frame, or None if it is alone."""
         for group in self._groups:
             if self._robot in group.ways and len(group.ways) > 1:
                 # With two other robots, a landmark needs two voters.
@@ -154,10 +156,10 @@ class Frames:
         self, tracks: Estimates, placements: Mapping[str, Placement | None], now_us: int
     ) -> None:
         """
-        Find out where the frame of this robot is by now.
+        Update the placement of this robot's frame.
 
-        :param tracks: of all robots, each in its own frame.
-        :param placements: what the other robots say of theirs.
+        :param tracks: tracks of all robots, each in its own frame.
+        :param placements: placements reported by the other robots.
         """
         known = {name: _landmarks(tracks, row) for row, name in enumerate(tracks.robots)}
         if self._memory is not None:
@@ -181,7 +183,7 @@ class Frames:
             self._together_us = None
             self.reason = self._missing(known)
             if not self.is_stray:
-                # The others are gone or say nothing: the robot knows its way all the same.
+                # The peers are gone or silent, so the current placement stays valid.
                 self._alone_us = None
             elif self._alone_us is None:
                 self._alone_us = now_us
@@ -195,7 +197,7 @@ class Frames:
             self._memory = None
 
     def _missing(self, known: Mapping[str, Landmarks]) -> str:
-        """Say why this robot is alone."""
+        """Return why this robot is not aligned with any other."""
         least = self._settings.matches_min
         others = {name: len(each) for name, each in known.items() if name != self._robot}
         mine = len(self._mine)
@@ -213,11 +215,11 @@ class Frames:
     def _place(
         self, ways: Mapping[str, Alignment], placements: Mapping[str, Placement | None], now_us: int
     ) -> None:
-        """Find the common frame by what others say of it, or found it."""
+        """Derive the common frame from the peers' placements, or create it."""
         told = {name: placements.get(name) for name in ways}
         told[self._robot] = self.placed
         if self._memory is not None and MEMORY in ways:
-            # Whoever is there knows better.
+            # Date the saved map in the future, so that any live robot takes precedence.
             told[MEMORY] = placement(self._memory.frame, now_us + US, STILL)
         known = {name: each for name, each in told.items() if each is not None}
         if not known:
@@ -245,13 +247,13 @@ class Frames:
         self.placed = placement(frame, since_us, _bent(way))
 
     def _followed(self, group: _Group, known: Mapping[str, Landmarks]) -> _Group:
-        """Return a group as it is by now, without robots that do not fit in any more."""
-        # None yet, but with the labels of now.
+        """Return a refitted group, without the robots that no longer match."""
+        # Start with no landmarks, but with the current label columns.
         left = _Group({}, next(iter(known.values())).first(0), np.zeros(0, np.int64))
         for name, way in group.ways.items():
             if name not in known:
                 continue
-            # The frame stays, whoever is the first by now.
+            # Keep the group's frame even if its first robot has changed.
             found: Alignment | None = replace(way, matches=())
             if left.ways:
                 found = followed(self._settings, known[name], left.known, way)
@@ -260,10 +262,10 @@ class Frames:
         return left
 
     def _join(self, now_us: int) -> None:
-        """Join groups that have seen the same: who has waited longest first, then the largest."""
+        """Merge groups with shared landmarks, longest-waiting pairs first, then largest."""
         self._groups.sort(key=lambda group: (-len(group.ways), min(group.ways)))
         able = [each for each in self._groups if len(each.known) >= self._settings.matches_min]
-        # With one landmark more, two groups are worth another search at once.
+        # The key includes the landmark count, so a new landmark triggers an immediate search.
         pairs = {
             (min(one.ways), min(other.ways), len(one.known) + len(other.known)): (one, other)
             for one, other in combinations(able, 2)
@@ -301,12 +303,12 @@ class Frames:
 
 
 def _bent(way: Alignment) -> Alignment:
-    """Return a transform whose deviation covers the bend of a map."""
+    """Return a transform whose deviation covers the map distortion."""
     return replace(way, deviation=max(way.deviation, BEND_M))
 
 
 def _landmarks(tracks: Estimates, owner: int) -> Landmarks:
-    """Return the objects at rest that a robot reports, the surest first."""
+    """Return the stationary objects that a robot reports, most certain first."""
     rows = np.flatnonzero((tracks.owners == owner) & ~tracks.velocities.any(axis=1))
     spread = deviations(tracks.covariances[rows])
     order = np.lexsort((spread, -tracks.log_odds[rows]))
@@ -345,7 +347,7 @@ def _together(first: _Group, second: _Group, way: Alignment) -> tuple[Landmarks,
         (first.voters[columns] + second.voters[rows], first.voters[alone[0]],
          second.voters[alone[1]])
     )  # fmt: skip
-    # The surest come first: those that several robots have seen.
+    # Put the most certain landmarks first: those that several robots have seen.
     order = np.lexsort((found.deviations, voters < 2))
     return found.take(order), voters[order]
 
@@ -355,7 +357,7 @@ def _softened(beliefs: Floats) -> Floats:
 
 
 def _remembered(memory: Memory, labels: tuple[str, ...]) -> Landmarks:
-    """Return what an earlier boot knew as the landmarks of a robot."""
+    """Convert the objects saved by an earlier boot to landmarks."""
     columns = {name: place for place, name in enumerate(labels)}
     beliefs = np.zeros((len(memory.objects), len(labels) + 1))
     for row, each in enumerate(memory.objects):

@@ -1,10 +1,10 @@
 """
-Where a robot is that has only its odometry, in a frame that all robots have in common.
+Localization of odometry-only robots in a frame common to all robots.
 
-What it detects goes into a map of its own (landmark_slam.py), and that is aligned with the maps of
-the others (landmark_frames.py). Both give together where the frame of the odometry is in the common
-one. That changes as odometry drifts, while the robot moves smoothly in the frame of the odometry
-(REP 105).
+Each robot builds its own map from its detections (landmark_slam.py) and aligns it with its peers'
+maps (landmark_frames.py). Together these give the transform from the odometry frame to the common
+frame. It changes as odometry drifts, while the robot moves smoothly in the odometry frame (REP
+105).
 """
 
 from __future__ import annotations
@@ -26,34 +26,34 @@ from swarm_consensus.perception.object_map.frames import Told, way_of
 from swarm_consensus.perception.object_map.pages import Placement
 from swarm_consensus.perception.tracker import Tracks
 
-# Faster than this no robot moves or turns: odometry has begun anew, as when its driver restarts.
+# Faster motion means that the odometry was reset, for example by a driver restart.
 SPEED_MAX, TURN_MAX = 10.0, 10.0
 JUMP_M, JUMP_RAD = 0.5, 0.7
-# A look may be so much older than the newest one; with an older one, time has begun anew.
+# Maximum delay of an out-of-order observation; an older one means that the clock was reset.
 LATE_S = 5.0
-# What the borders of a view cut off is often not detected.
+# Usable fraction of the field of view: objects cut off at the border are often missed.
 VIEW_SHARE = 0.85
-# A new map takes some time until it can be compared, and a moment says nothing.
+# Minimum age of a map, and minimum duration of a mismatch, before the map is discarded.
 GROWN_S, STRAY_S = 100.0, 20.0
-# How far what is seen now may be from where landmarks are, as the map is corrected later.
+# Allowed distance between current tracks and landmarks, since map corrections lag behind.
 SIGN_M = 0.15
-# A landmark that is another robot is hidden at once, and dropped when it is unseen for this long.
+# A landmark that is another robot is hidden immediately, and dropped when unseen for this long.
 MATE_KEPT_S = 30.0
-# How often the landmarks of the other robots are borrowed anew.
+# Interval for refreshing the landmarks borrowed from other robots.
 BORROW_S = 6.0
-# To align sooner, a robot also reports landmarks that are not judged yet. It goes on for this long
-# after the alignment, until those are judged.
+# To align sooner, a robot also reports unconfirmed landmarks. It continues for this long after
+# alignment, until they are evaluated.
 PREVIEW_S = 12.0
 
 
 @dataclass(frozen=True, slots=True)
 class OdometryLook:
     """
-    What was detected at one moment.
+    Detections and odometry pose at one instant.
 
-    :param detections: in the frame of the odometry.
-    :param position: x and y of the robot there, in m.
-    :param heading: in rad.
+    :param detections: detections in the odometry frame.
+    :param position: x and y of the robot in the odometry frame, in m.
+    :param heading: heading of the robot, in rad.
     """
 
     detections: Detections
@@ -64,15 +64,15 @@ class OdometryLook:
 @dataclass(frozen=True, slots=True)
 class Located:
     """
-    What a robot knows after a look.
+    Localization result after an observation.
 
-    :param frame: number of its own frame; a greater one when it has begun a new map.
-    :param tracks: landmarks in its own frame.
-    :param pose: x, y and heading there, with their covariance.
-    :param odometry: where the frame of the odometry is in its own.
-    :param placed: where its own frame is in the common one; None: that is not known.
+    :param frame: number of the robot's own frame; it increases with each new map.
+    :param tracks: landmarks in the robot's own frame.
+    :param pose: x, y and heading in the robot's own frame, with their covariance.
+    :param odometry: transform from the odometry frame to the robot's own frame.
+    :param placed: placement of the robot's own frame in the common frame; None if unknown.
     :param mates: robots whose landmarks are aligned with its own.
-    :param reason: why it is not known.
+    :param reason: reason why the placement is unknown.
     """
 
     stamp_ns: int
@@ -87,12 +87,12 @@ class Located:
 
     @property
     def way(self) -> Alignment | None:
-        """Return where the frame of the odometry is in the common one."""
+        """Return the transform from the odometry frame to the common frame."""
         return None if self.placed is None else way_of(self.placed).after(self.odometry)
 
     @property
     def pose_in_map(self) -> tuple[Floats, Floats] | None:
-        """Return x, y and heading in the common frame, with their covariance; None: not known."""
+        """Return x, y, heading and covariance in the common frame, or None if unknown."""
         if self.placed is None:
             return None
         own = way_of(self.placed)
@@ -104,12 +104,12 @@ class Located:
         return np.array([*pose.shift.tolist(), heading]), turn @ self.covariance @ turn.T + error
 
     def view(self, view: FieldOfView) -> FieldOfView:
-        """Return a view in the frame of the odometry as one in the own frame."""
+        """Transform a field of view from the odometry frame to the robot's own frame."""
         turn, shift = self._odometry_3d()
         return replace(view, position=turn @ view.position + shift, rotation=turn @ view.rotation)
 
     def signs(self, tracks: Tracks) -> Tracks:
-        """Return tracks in the frame of the odometry as signs of things in the own frame."""
+        """Transform odometry-frame tracks to the robot's own frame, adding uncertainty."""
         turn, shift = self._odometry_3d()
         states = np.concatenate(
             (tracks.states[:, :3] @ turn.T + shift, tracks.states[:, 3:] @ turn.T), axis=1
@@ -125,7 +125,7 @@ class Located:
 
 
 class Localization:
-    """The robot in its surroundings, as it and the others have seen them."""
+    """Localizes a robot from its own observations and those of its peers."""
 
     def __init__(
         self,
@@ -142,7 +142,7 @@ class Localization:
         self._begun_s = self._fits_s = self._borrowed_s = self._unplaced_s = -math.inf
 
     def see(self, look: OdometryLook) -> None:
-        """Take in what was detected."""
+        """Process one set of detections."""
         detections = look.detections
         time_s = detections.stamp_ns / SECOND
         before = self._look
@@ -151,7 +151,8 @@ class Localization:
             way = rotation(before.heading).T @ (look.position - before.position)
             turn = math.remainder(look.heading - before.heading, 2.0 * math.pi)
             if -LATE_S <= passed < 0.0:
-                # Places in the frame of the odometry are those of things at rest all the same.
+                # Use the newest pose: stationary objects keep their positions in the odometry
+                # frame.
                 look = OdometryLook(detections, before.position, before.heading)
                 time_s = before.detections.stamp_ns / SECOND
             elif (
@@ -188,7 +189,7 @@ class Localization:
         self._begun_s = self._fits_s = time_s
 
     def align(self, told: Told) -> None:
-        """Find out where the frame of this robot is in the common one."""
+        """Align this robot's frame with the common frame."""
         if self._look is None or told.tracks is None or told.frame not in (0, self._frame):
             return
         time_s = self._look.detections.stamp_ns / SECOND
@@ -205,11 +206,11 @@ class Localization:
         if not self._frames.is_stray:
             self._fits_s = time_s
         elif time_s >= max(self._begun_s + GROWN_S, self._fits_s + STRAY_S):
-            # The map of this robot is bent.
+            # This robot's map is distorted.
             self._restart(time_s)
 
     def located(self) -> Located | None:
-        """Return what is known now; None: nothing was seen yet."""
+        """Return the current estimate, or None before the first observation."""
         look = self._look
         if look is None:
             return None
@@ -239,10 +240,10 @@ def _some(tracks: Tracks, which: NDArray[np.bool_]) -> Tracks:
 
 
 def _view(view: FieldOfView | None, heading: float) -> View:
-    """Return where a robot would have detected things, by its own axes."""
+    """Return the sector in which objects are detectable, in the robot frame."""
     if view is None:
         return View(0.0, 0.0)
     x, y, _ = view.rotation[:, 0].tolist()
-    # Not too exact: what many looks have in common is one view.
+    # Round the angles so that similar observations share one view.
     middle = math.remainder(math.atan2(y, x) - heading, 2.0 * math.pi)
     return View(round(middle, 1), round(VIEW_SHARE * view.horizontal, 1))

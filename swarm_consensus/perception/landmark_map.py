@@ -1,13 +1,13 @@
 """
-One hypothesis of the landmark SLAM: a filter, and what else is known of each of its landmarks.
+One landmark SLAM hypothesis: a filter and per-landmark attributes.
 
 As in tracker.py, the persistence of a landmark is the probability that something keeps causing its
 detections. It only limits the probability of existence, which comes from scores and viewpoints
 (evidence.py).
 
-A map also holds landmarks that only other robots have seen. With these a robot corrects its drift
-in places that are new to it, where it would otherwise map everything again beside the true places.
-A borrowed landmark is not reported until the robot detects it, and brings no evidence of existence.
+A map also holds landmarks that only other robots have seen. They let a robot correct its drift in
+unfamiliar areas, where it would otherwise create offset duplicates. A borrowed landmark is not
+reported until the robot detects it, and adds no evidence of existence.
 """
 
 from __future__ import annotations
@@ -41,24 +41,24 @@ from swarm_consensus.perception.object_map.alignment import Landmarks, deviation
 from swarm_consensus.perception.tracker import Tracks
 
 SECOND = 1_000_000_000
-# Log-odds of the persistence: at first, with each glimpse, and at most.
+# Persistence log-odds: initial value, increment per glimpse, and maximum.
 ODDS_FIRST, ODDS_SEEN, ODDS_MAX = 2.0, 0.7, 6.0
-# After such a time, way or turn a glimpse of a thing shows something else than the last one.
+# Time, distance and rotation after which a new glimpse is independent of the previous one.
 FADE = np.array([10.0, 0.3, 0.3])
 NEWS_MIN = 0.05
-# No number of looks makes the reported place of a landmark more exact than this, in m.
+# Minimum reported position uncertainty of a landmark, in m.
 FLOOR_M = 0.03
 # The weight of each glimpse in the mean size of a landmark.
 SOLID = 0.2
-# Two landmarks of one object differ by this much more than the filter states, in m.
+# Extra deviation between two landmarks of one object, beyond the filter's estimate, in m.
 JOINED_M = 0.1
-# Two landmarks that were both detected in this many moments are two objects.
+# Two landmarks detected together this many times are distinct objects.
 TOGETHER_MIN = 2
-# A landmark of the team is one of this map if it is this near and its label fits, in m.
+# Maximum distance in m for matching a team landmark to a local one with a compatible label.
 PARTNER_M = 0.5
-# How many partners fix the team's map in this one, and how many of its landmarks are borrowed.
+# Minimum matches needed to anchor the team's map, and maximum number of borrowed landmarks.
 ANCHORS_MIN, BORROWED_MAX = 3, 20
-# The error of a borrowed place beyond what the team states, in m. It is large enough that the
+# Error added to the team's estimate for a borrowed position, in m. It is large enough that the
 # robot's own detections soon outweigh it.
 BORROWED_M = 0.15
 # The arrays of a map that have one row for each landmark.
@@ -67,16 +67,15 @@ ROWS = ('labels', 'odds', 'first_s', 'seen_s', 'looked', 'solids', 'borrowed')
 
 class LandmarkMap:
     """
-    One explanation of all that was seen.
+    One hypothesis that explains all observations.
 
-    :ivar numbers: of the landmarks: those of the sightings that they began with, where these are
-        free.
+    :ivar numbers: landmark numbers, taken from their first sightings if those numbers are free.
     :ivar labels: log-evidence, for association only.
     :ivar odds: log-odds of the persistence.
-    :ivar looked: time, and how far the robot had gone and turned, when each was last looked for.
-    :ivar borrowed: whether only other robots have seen each.
-    :ivar taken_for: by number of a sighting, that of its landmark.
-    :ivar weight: log-likelihood, beside those of the others.
+    :ivar looked: time, distance travelled and total rotation when each landmark was last checked.
+    :ivar borrowed: whether each landmark has been seen only by other robots.
+    :ivar taken_for: landmark number by sighting number.
+    :ivar weight: log-likelihood relative to the other hypotheses.
     """
 
     def __init__(self, error: OdometryError) -> None:
@@ -92,7 +91,7 @@ class LandmarkMap:
         self.taken_for: dict[int, int] = {}
         self.weight = 0.0
         self._viewpoints = evidence.Viewpoints()
-        # In how many moments two landmarks were both detected.
+        # Number of times each pair of landmarks was detected together.
         self._together = np.zeros((0, 0), np.int64)
 
     def copy(self) -> LandmarkMap:
@@ -111,7 +110,7 @@ class LandmarkMap:
         self._viewpoints.widen(width)
 
     def begin(self, glimpse: Glimpse, now: Floats, number: int) -> None:
-        """Take what was seen for a new landmark, with this number."""
+        """Create a landmark with the given number from a glimpse."""
         self.filter.begin(glimpse.place, glimpse.covariance)
         self._append([number], glimpse.sighting.labels[None], now)
         self.taken_for[glimpse.sighting.number] = number
@@ -121,8 +120,8 @@ class LandmarkMap:
         """
         Replace the borrowed landmarks.
 
-        :param team: in about the frame of this map, with the columns of `labels`.
-        :param numbers: an unused one for each of them.
+        :param team: team landmarks, roughly in this map's frame, with the columns of `labels`.
+        :param numbers: an unused number for each team landmark.
         """
         self.drop(np.flatnonzero(self.borrowed))
         places, labels = self.filter.places, bounded(np.log(team.beliefs))
@@ -163,7 +162,7 @@ class LandmarkMap:
         self._viewpoints.add(np.array([row]), self._offsets([glimpse]), scores[None])
 
     def correct(self, row: int, glimpse: Glimpse, now: Floats, rounds: int = 1) -> None:
-        """Take in that a landmark was seen; `rounds` as of the filter."""
+        """Update a landmark with a glimpse; `rounds` is passed to the filter."""
         share = float(news(self.looked[row], now))
         if self.borrowed[row]:
             share = 1.0
@@ -179,7 +178,7 @@ class LandmarkMap:
         self.solids[row] = blended(self.solids[row], sighting.solid, SOLID)
 
     def score(self, glimpses: Sequence[Glimpse]) -> None:
-        """Add the scores of the glimpses of one moment to their landmarks."""
+        """Add the scores of simultaneous glimpses to their landmarks."""
         seen = {
             self.numbers.index(self.taken_for[each.sighting.number]): each
             for each in glimpses
@@ -192,7 +191,7 @@ class LandmarkMap:
             self._together[rows[:, None], rows] += 1
 
     def _offsets(self, glimpses: Sequence[Glimpse]) -> Floats:
-        """Return the position of the robot relative to what it saw, [glimpses, 3]."""
+        """Return the robot's position relative to each observed object, [glimpses, 3]."""
         offsets = np.zeros((len(glimpses), 3))
         places = np.array([each.place for each in glimpses])
         offsets[:, :2] = -places @ rotation(float(self.filter.pose[2])).T
@@ -202,7 +201,7 @@ class LandmarkMap:
         """
         Return the log-odds that two landmarks are one object, [landmarks, landmarks].
 
-        :param density: of objects, per square metre.
+        :param density: objects per square metre.
         """
         count = len(self.numbers)
         gaps, spread = self.filter.gaps()
@@ -233,7 +232,7 @@ class LandmarkMap:
         self.drop([other])
 
     def drop(self, rows: Sequence[int] | NDArray[np.intp]) -> None:
-        """Forget some landmarks."""
+        """Remove the given landmarks."""
         if not len(rows):
             return
         kept = np.delete(np.arange(len(self.numbers)), rows)
@@ -264,8 +263,8 @@ class LandmarkMap:
         covariances = np.repeat(FLOOR_M**2 * np.eye(6)[None], count, axis=0)
         spread = self.filter.covariances
         covariances[:, :2, :2] += spread[order]
-        # Drift leaves duplicates that are too uncertain to merge. Of two landmarks that may be one
-        # object, the less exact one exists only if they are not.
+        # Drift leaves duplicates that are too uncertain to merge. If two landmarks may be one
+        # object, the less precise one exists only if they are distinct.
         errors = deviations(spread)
         duplicate = np.where(errors < errors[:, None], self.duplicates(density), -math.inf)
         limit = np.minimum(self.odds, -duplicate.max(axis=1, initial=-math.inf))
@@ -285,5 +284,5 @@ class LandmarkMap:
 
 
 def news(before: Floats, now: Floats) -> Floats:
-    """Return which share of a glimpse is more than the last one has shown."""
+    """Return the fraction of a glimpse that is new information since the previous one."""
     return np.asarray(np.maximum(1.0 - np.exp(-((now - before) / FADE).sum(axis=-1)), NEWS_MIN))

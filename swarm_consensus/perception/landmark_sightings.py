@@ -1,9 +1,9 @@
 """
-Things that a robot sees for some seconds, put together by its odometry alone.
+Short-term tracking of objects over a few seconds, using only odometry.
 
-Over such a time odometry is good. So a thing that is detected again and again is one sighting, with
-a clear label, and it shows whether it stays where it is. What was seen in some seconds is told as
-one glimpse: errors of detections last, so ten looks say little more than one.
+Odometry is accurate over such periods. Repeated detections of an object therefore form one
+sighting, which has a clear label and shows whether the object is stationary. A few seconds of
+detections are reported as one glimpse: their errors are correlated, so ten add little to one.
 """
 
 from __future__ import annotations
@@ -18,43 +18,42 @@ from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.landmark_filter import Floats, OdometryError, Step, rotation
 
 LOG_2PI = math.log(2.0 * math.pi)
-# Squared distances within which a place is that of a thing 99 times in 100, and beyond which it is
-# not 999 times in 1,000 (chi-square, 2 axes).
+# 99 % and 99.9 % gates on the squared distance from an object (chi-square, 2 degrees of freedom).
 GATE, APART = 9.21, 13.82
-# Log-evidence about a label: no look rules one out for ever.
+# Lower bound of a label's log-evidence, so that no label is ruled out permanently.
 LABEL_MIN = -8.0
-# How far a thing may be off by odometry alone: at once, and after each second.
+# Position error from odometry alone: initial value, and growth per second.
 REACH_M, REACH_M_S = 0.1, 0.04
-# Detections of something else per square metre and look.
+# False detections per square metre and observation.
 FALSE_DENSITY = 0.05
-# Share of the variance of a detection that is the same in all looks of a glimpse.
+# Fraction of a detection's variance that is common to all observations in a glimpse.
 LASTING = 0.5
-# A sighting is a part of an older one if that has missed more than this share of its looks.
+# A sighting is a fragment of an older one that missed more than this fraction of its detections.
 SPLIT = 0.7
-# Over how many glimpses a thing has to stay, and how far it has to come before it moves, in m.
+# Number of glimpses checked for motion, and the displacement in m that counts as moving.
 TRAIL, MOVED_M = 7, 0.4
 
-# What has come no farther in such a time stands still.
+# An object that moves less than this distance in this time is stationary.
 STAYS_S, STILL_M = 7.0, 0.3
-# How far a thing seems to wander as it is seen from elsewhere.
+# Apparent displacement of an object when it is seen from another viewpoint.
 WANDER_M = 0.1
-# How far the heading in the map may be off for some seconds, in rad.
+# Short-term heading error in the map, in rad.
 HEADING = 0.07
 
 
 @dataclass(slots=True, eq=False)
 class Sighting:
     """
-    A thing that is seen on.
+    An object that is being tracked over consecutive observations.
 
-    :param place: by odometry alone, with its covariance.
+    :param place: position from odometry alone, with its covariance.
     :param labels: log-evidence, as from `LabelTable.likelihoods_of`.
-    :param scores: mean of all looks, as from `LabelTable.scores`.
-    :param taken: how many of its looks an older sighting at the same place has missed.
-    :param moves: it does not stay where it is.
-    :param stays: it does, for long enough that it is nothing that moves slowly.
-    :param shifted: how far it has come lately, by odometry alone, in m.
-    :param solid: height of its middle, width and height in m; 0: not known.
+    :param scores: mean scores of all detections, as from `LabelTable.scores`.
+    :param taken: number of its detections that an older sighting at the same position missed.
+    :param moves: whether the object is moving.
+    :param stays: whether it has been stationary long enough to rule out slow motion.
+    :param shifted: recent displacement from odometry alone, in m.
+    :param solid: centre height, width and height in m; 0 if unknown.
     """
 
     number: int
@@ -70,13 +69,14 @@ class Sighting:
     stays: bool = False
     shifted: float = 0.0
     solid: Floats = field(default_factory=lambda: np.zeros(3))
-    # Glimpses before: time, odometry of the robot, place by it, variance of that.
+    # Earlier glimpses: time, robot odometry, object position and its variance.
     trail: deque[tuple[float, Floats, Floats, float]] = field(
         default_factory=lambda: deque(maxlen=TRAIL)
     )
-    # Where glimpses were in the map, whose heading has all landmarks behind it.
+    # Glimpse positions in the map, whose heading is supported by all landmarks.
     path: deque[tuple[Floats, Floats]] = field(default_factory=lambda: deque(maxlen=TRAIL))
-    # Since the last glimpse: information, that times places, evidence of labels, scores, looks.
+    # Accumulated since the last glimpse: information matrix and vector, label evidence, scores,
+    # count.
     weight: Floats = field(default_factory=lambda: np.zeros((2, 2)))
     pull: Floats = field(default_factory=lambda: np.zeros(2))
     news: Floats = field(default_factory=lambda: np.zeros(1))
@@ -86,25 +86,25 @@ class Sighting:
     @property
     def is_split(self) -> bool:
         """
-        Return whether this is a part of an older sighting.
+        Return whether this is a fragment of an older sighting.
 
-        One outlier begins a second sighting, which then collects the detections with a wrong label
-        or place. Two real things side by side would be detected in the same image now and then.
+        One outlier starts a second sighting, which then collects the detections with a wrong label
+        or position. Two real adjacent objects would sometimes be detected in the same image.
         """
         return self.taken > SPLIT * (self.looks - 1)
 
     def follow(self, place: Floats, covariance: Floats, way: Floats) -> None:
         """
-        Take note of where the thing is in the map: what is elsewhere by now moves.
+        Record the object's map position, and mark it as moving if it has shifted.
 
-        :param way: to there from the robot, whose heading may be a little off.
+        :param way: vector from the robot to the object; the robot's heading may be slightly off.
         """
         self.path.append((place, covariance))
         start, before = self.path[0]
         aside = HEADING * np.array([-way[1], way[0]])
         spread = covariance + before + WANDER_M**2 * np.eye(2) + np.outer(aside, aside)
         apart = place - start
-        # As a map corrects its heading, all things seem to move in it.
+        # When the map corrects its heading, all objects appear to move in it.
         far = min(float(np.hypot(*apart)), self.shifted)
         self.moves |= bool(far > MOVED_M and apart @ np.linalg.inv(spread) @ apart > GATE)
 
@@ -112,11 +112,11 @@ class Sighting:
 @dataclass(slots=True, eq=False)
 class Glimpse:
     """
-    What some seconds show of a thing.
+    Summary of a few seconds of detections of one object.
 
-    :param place: along the axes of the robot at their end, with its covariance.
-    :param labels: log-evidence of these seconds.
-    :param scores: their mean scores.
+    :param place: position in the robot frame at the end of the period, with its covariance.
+    :param labels: label log-evidence of the period.
+    :param scores: mean scores of the period.
     """
 
     sighting: Sighting
@@ -128,9 +128,9 @@ class Glimpse:
 
 class Sightings:
     """
-    All things that are seen on.
+    All active sightings.
 
-    :param kept_s: how long a sighting is continued without a look.
+    :param kept_s: how long a sighting is kept without a detection.
     """
 
     def __init__(self, error: OdometryError, kept_s: float) -> None:
@@ -138,20 +138,20 @@ class Sightings:
         self._kept_s = kept_s
         self._next = 1
         self._known: list[Sighting] = []
-        # By odometry alone: x, y, heading, and how far the robot has gone and turned.
+        # Odometry only: x, y, heading, total distance and total rotation.
         self._odometry = np.zeros(5)
 
     def number(self) -> int:
-        """Return a number that no sighting has or will have."""
+        """Allocate a number that is unique among all sightings."""
         self._next += 1
         return self._next - 1
 
     def forget(self) -> None:
-        """Let go of all sightings; their numbers are not used again."""
+        """Drop all sightings; their numbers are not reused."""
         self._known = []
 
     def move(self, step: Step) -> None:
-        """Follow the robot."""
+        """Apply an odometry step."""
         way = rotation(float(self._odometry[2])) @ (step.ahead, step.left)
         self._odometry = self._odometry + (*way.tolist(), step.turn, step.way, step.turned)
 
@@ -165,9 +165,9 @@ class Sightings:
         solids: Floats,
     ) -> None:
         """
-        Take in what was detected at one moment.
+        Process the detections of one instant.
 
-        :param places: along the axes of the robot, [detections, 2].
+        :param places: positions in the robot frame, [detections, 2].
         :param scores: [detections, labels].
         :param likely: log-likelihood of each label, [detections, labels].
         :param solids: as in `Sighting`, [detections, 3].
@@ -239,7 +239,7 @@ class Sightings:
         return {detection: self._known[row] for detection, row in chosen.items()}
 
     def glimpses(self) -> list[Glimpse]:
-        """Return what was seen since the last call; those seen longest first."""
+        """Return the glimpses since the last call, most often detected first."""
         found = []
         back = rotation(float(self._odometry[2])).T
         for each in self._known:
@@ -266,7 +266,7 @@ class Sightings:
         return sorted(found, key=lambda glimpse: -glimpse.sighting.looks)
 
     def _judge(self, sighting: Sighting) -> None:
-        """Find out by odometry whether a thing moves: it does if it goes farther than that errs."""
+        """Mark an object as moving if its displacement exceeds the odometry error."""
         begun_s, before, start, variance = sighting.trail[0]
         now_s, now, end, other = sighting.trail[-1]
         apart = end - start
@@ -274,7 +274,7 @@ class Sightings:
         if sighting.shifted < MOVED_M:
             sighting.stays |= now_s - begun_s >= STAYS_S and sighting.shifted < STILL_M
             return
-        # A wrong heading turns all things around the robot.
+        # A heading error rotates all objects around the robot.
         way = end - now[:2]
         aside = np.array([-way[1], way[0]])
         gone, turned = (now - before)[3:].tolist()
@@ -285,7 +285,7 @@ class Sightings:
 
 
 def fit(apart: Floats, spread: Floats) -> tuple[Floats, Floats]:
-    """Return squared Mahalanobis distances and log-densities, [n], of ways [n, 2]."""
+    """Return squared Mahalanobis distances and log-densities, [n], of offsets [n, 2]."""
     (xx, xy), (_, yy) = np.moveaxis(spread, (-2, -1), (0, 1))
     x, y = apart.T
     determinant = xx * yy - xy * xy
@@ -295,9 +295,9 @@ def fit(apart: Floats, spread: Floats) -> tuple[Floats, Floats]:
 
 def same(known: Floats, labels: Floats) -> Floats:
     """
-    Return by how much likelier labels are those of one thing than of any two, as log-ratio.
+    Return the log-likelihood ratio of one object versus two, given label evidence.
 
-    :param known: log-evidence, [n, labels]; `labels` likewise, [labels] or [m, labels].
+    :param known: log-evidence, [n, labels]; the `labels` argument is [labels] or [m, labels].
     :returns: [n] or [n, m].
     """
     return np.asarray(np.log(np.maximum(_shares(known) @ _shares(labels).T * known.shape[1], 1e-4)))
@@ -309,13 +309,13 @@ def _shares(labels: Floats) -> Floats:
 
 
 def blended(known: Floats, news: Floats, share: float) -> Floats:
-    """Return the mean of measures, with a share of the news; 0 stands for what is not known."""
+    """Blend new measurements into known ones with weight `share`; 0 means unknown."""
     mean = known + share * (news - known)
     return np.where(news == 0.0, known, np.where(known == 0.0, news, mean))
 
 
 def _mean(known: Floats, scores: Floats, count: int) -> Floats:
-    """Return the mean of `count` scores, from that of the earlier ones and the newest."""
+    """Return the running mean of `count` scores, given the previous mean and the newest."""
     known = padded(known, len(scores))
     return known + (scores - known) / count
 
@@ -326,12 +326,12 @@ def padded(scores: Floats, width: int) -> Floats:
 
 
 def bounded(labels: Floats) -> Floats:
-    """Return log-evidence that leaves each label a chance."""
+    """Normalize and clamp log-evidence so that no label is ruled out."""
     return np.asarray(np.maximum(labels - labels.max(axis=-1, keepdims=True), LABEL_MIN))
 
 
 def widened(labels: Floats, width: int) -> Floats:
-    """Return log-evidence with new labels: so far each of them was one of the others."""
+    """Widen log-evidence for new labels, which inherit the value of the "other" column."""
     missing = width - labels.shape[-1]
     if not missing:
         return labels

@@ -1,15 +1,15 @@
 """
-Where a robot is that has only its odometry, and where things are, by what it sees again.
+Landmark SLAM for a robot that has only odometry and object detections.
 
-What was seen is judged some seconds later (landmark_sightings.py): by then it is clear what a thing
-is and whether it stays. Where it may be one of several landmarks, or a new one, each is followed up
-in a map of its own, and what is seen next shows which one was right (multiple hypotheses, as in
-Hsiao and Kaess, "MH-iSAM2: multi-hypothesis iSAM using Bayes tree and hypo-tree", 2019). So a wrong
-match does not bend the map for ever. Wheels slip now and then, by far more than their usual error.
-That is one more explanation, where things are not seen where they should be.
+Observations are evaluated a few seconds later (landmark_sightings.py), once an object's label and
+motion are clear. If it could be one of several landmarks or a new one, each option gets its own
+map, and later observations select the right one (multiple hypotheses, as in Hsiao and Kaess,
+"MH-iSAM2: multi-hypothesis iSAM using Bayes tree and hypo-tree", 2019). A wrong match therefore
+does not distort the map permanently. Wheel slip, which far exceeds the usual odometry error, is
+another hypothesis when objects are not where expected.
 
-If all maps are wrong, the maps of other robots show it (`Frames.is_stray`); then `restart`
-begins a new one.
+If all maps are wrong, the peers' maps reveal it (`Frames.is_stray`), and `restart` starts a new
+one.
 """
 
 from __future__ import annotations
@@ -37,45 +37,44 @@ from swarm_consensus.perception.landmark_sightings import (
 from swarm_consensus.perception.object_map.alignment import Landmarks
 from swarm_consensus.perception.tracker import Tracks
 
-# A landmark is dropped below these log-odds of its persistence.
+# A landmark is dropped if its persistence log-odds fall below this.
 ODDS_MIN = -1.0
-# Explanations so much less likely than the best are given up, as log-ratio: at once, and later.
+# Log-ratios below the best hypothesis at which others are discarded: when branching, and later.
 BRANCH, GIVEN_UP = 5.0, 8.0
-# When wheels slip: how far off the robot then is, in m and rad, and how unlikely that is.
+# Wheel slip: the resulting pose error in m and rad, and its log-probability.
 SLIP_M, SLIP_TURN, SLIP = 0.2, 0.4, -5.0
 SLIPS_MAX, ROUNDS = 3, 4
-# Landmarks that have come so near to each other are merged, in m, if that is this much likelier.
+# Landmarks within this distance in m are merged if the log-odds of a duplicate reach this lead.
 JOIN_M, JOIN_LEAD = 0.8, 3.0
 JOIN_PERIOD_S = 6.0
-# The odds that a missed landmark has stayed are the time for which it has rested, plus RESTS_S,
-# against the time since then. They are at least STAYED_MIN, so one miss does not remove it.
+# The odds that a missed landmark is still present are its time at rest plus RESTS_S, divided by the
+# time since it was seen. They are at least STAYED_MIN, so one miss does not remove it.
 RESTS_S, STAYED_MIN = 30.0, 2.2
-# A preview repeats the work on all waiting moments, so it is only made of maps up to this size.
+# A preview reprocesses all pending moments, so it is limited to maps of this size.
 PREVIEW_MAX = 30
-# Nearer things may be below or beside the view, in m.
+# Closer objects may be outside the field of view, in m.
 NEAR_M = 0.6
-# Looks are combined by odometry alone, so a moment ends before the robot has turned this far.
-# A metre of driving counts as a turn, too.
+# Observations are combined by odometry alone, so a moment ends before the robot has turned this
+# far. Each metre driven also counts as some rotation.
 BLUR_RAD, BLUR_RAD_M = 0.2, 0.5
 
 
 @dataclass(frozen=True, slots=True)
 class SlamSettings:
     """
-    What is known of robot and surroundings.
+    Settings of the landmark SLAM.
 
-    :param density: things per square metre that are not known yet.
-    :param label_error: how often the label of a detection is wrong.
-    :param looks_min: at a thing, before it counts.
-    :param glimpse_s: over which looks are put together.
-    :param judged_s: after which time they are judged.
-    :param kept_s: how long a sighting is continued without a look.
-    :param maps_max: explanations that are followed up.
-    :param landmarks_max: in a map; the least sure ones are forgotten.
-    :param view: angle from side to side in which landmarks are expected to be seen, in rad, where
-        a look does not say it.
-    :param range_m: and up to which distance.
-    :param detection_probability: how often one is seen at all in a glimpse.
+    :param density: unknown objects per square metre.
+    :param label_error: probability that a detection has the wrong label.
+    :param looks_min: minimum number of detections before an object counts.
+    :param glimpse_s: period over which detections are combined.
+    :param judged_s: delay before glimpses are evaluated.
+    :param kept_s: how long a sighting is kept without a detection.
+    :param maps_max: maximum number of hypotheses.
+    :param landmarks_max: maximum landmarks per map; the least certain are dropped.
+    :param view: default horizontal field of view in rad, for observations that give none.
+    :param range_m: maximum distance at which landmarks are expected to be detected.
+    :param detection_probability: probability that a visible landmark is detected in a glimpse.
     """
 
     odometry: OdometryError = field(default_factory=OdometryError)
@@ -94,7 +93,7 @@ class SlamSettings:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A part of the surroundings: the angle to its middle from straight ahead, and its width."""
+    """A viewing sector: its centre angle relative to straight ahead, and its width."""
 
     middle: float
     width: float
@@ -102,7 +101,7 @@ class View:
 
 @dataclass(frozen=True, slots=True)
 class _Moment:
-    """What was seen in some seconds, and how the robot has moved up to their end."""
+    """The glimpses of a few seconds, and the robot's motion during that period."""
 
     time_s: float
     step: Step
@@ -111,7 +110,7 @@ class _Moment:
 
 
 class LandmarkSlam:
-    """The map of one robot, in a frame that begins where the robot did."""
+    """The map of one robot, in a frame whose origin is its start pose."""
 
     def __init__(self, settings: SlamSettings) -> None:
         self._settings = settings
@@ -120,16 +119,16 @@ class LandmarkSlam:
         self.restart()
 
     def restart(self) -> None:
-        """Begin a new map here; numbers of landmarks are not used again."""
+        """Start a new map at the current pose; landmark numbers are not reused."""
         self._sightings.forget()
-        # The likeliest first.
+        # Hypotheses, most likely first.
         self._maps = [LandmarkMap(self._settings.odometry)]
         self._waiting: deque[_Moment] = deque()
         self._step = Step()
         self._begun_s = self._looked_s = -math.inf
         self._blur = 0.0
         self._joined_s = -math.inf
-        # The time of the last judged moment, and how far the robot had gone and turned by then.
+        # Time, total distance and total rotation at the last evaluated moment.
         self._now = np.zeros(3)
         self._views: set[View] = set()
         self._preview: LandmarkMap | None = None
@@ -146,7 +145,7 @@ class LandmarkSlam:
 
     @property
     def pose_covariance(self) -> Floats:
-        """Return the covariance of the pose, [3, 3], beside the landmarks."""
+        """Return the pose covariance, [3, 3], relative to the landmarks."""
         found = self._maps[0].filter.pose_covariance
         error = self._settings.odometry
         steps = (*(each.step for each in self._waiting), self._step)
@@ -156,7 +155,7 @@ class LandmarkSlam:
         return found + np.diag([error.way**2 * way + aside] * 2 + [turn])
 
     def move(self, ahead: float, left: float, turn: float) -> None:
-        """Let the robot go a way by its odometry, in m along its own axes, and then turn."""
+        """Apply odometry: a translation in m in the robot frame, followed by a turn."""
         self._blur += abs(turn) + math.hypot(ahead, left) * BLUR_RAD_M
         if self._views and self._blur > BLUR_RAD:
             self._end_moment()
@@ -174,12 +173,13 @@ class LandmarkSlam:
         view: View | None = None,
     ) -> None:
         """
-        Take in what was detected at one moment.
+        Process the detections of one instant.
 
-        :param places: along the axes of the robot, x ahead and y left, [detections, 2], in m.
+        :param places: positions in m in the robot frame (x forward, y left), [detections, 2].
         :param covariances: [detections, 2, 2].
-        :param solids: height of the middle, width and height of each, [detections, 3]; 0: unknown.
-        :param view: where things would have been detected.
+        :param solids: centre height, width and height of each object, [detections, 3]; 0 if
+            unknown.
+        :param view: sector in which objects were detectable.
         """
         table = self._labels.scores(scores)
         likely = np.log(self._labels.likelihoods_of(table))
@@ -196,7 +196,7 @@ class LandmarkSlam:
             self._judge(self._waiting.popleft())
 
     def _end_moment(self) -> None:
-        """Combine the looks since the last moment, relative to the current pose."""
+        """Combine the observations since the last moment, relative to the current pose."""
         self._begun_s = self._looked_s
         glimpses = self._sightings.glimpses()
         self._waiting.append(_Moment(self._looked_s, self._step, glimpses, tuple(self._views)))
@@ -204,10 +204,10 @@ class LandmarkSlam:
         self._views.clear()
         self._preview = None
 
-    # -- what was seen some seconds ago -----------------------------------------------------------
+    # -- delayed evaluation ------------------------------------------------------------------------
 
     def _judge(self, moment: _Moment) -> None:
-        """Take what was seen into all maps."""
+        """Apply a moment's observations to all maps."""
         _, way_m, turned = self._now.tolist()
         now = np.array([moment.time_s, way_m + moment.step.way, turned + moment.step.turned])
         self._now = now
@@ -226,7 +226,8 @@ class LandmarkSlam:
             sighting.follow(way + (x, y), turn @ glimpse.covariance @ turn.T, way)
             if sighting.moves:
                 for each in self._maps:
-                    # What began with it is no landmark; another one was only taken for it.
+                    # Drop a landmark created from this moving object, but keep one that was only
+                    # matched to it.
                     if each.taken_for.pop(number, 0) == number:
                         each.drop([each.numbers.index(number)])
             elif sighting.looks >= self._settings.looks_min and not sighting.is_split:
@@ -242,12 +243,12 @@ class LandmarkSlam:
         self._keep(self._maps)
 
     def _keep(self, maps: list[LandmarkMap]) -> None:
-        """Go on with the likeliest maps."""
+        """Keep only the most likely maps."""
         best = max(each.weight for each in maps)
         kept: dict[tuple[object, ...], LandmarkMap] = {}
         for each in sorted(maps, key=lambda each: -each.weight):
             each.weight -= best
-            # Those that take all for the same are as good as one.
+            # Maps with identical associations are equivalent, so keep only one.
             key = (*each.numbers, *each.taken_for.items())
             if each.weight > -GIVEN_UP and len(kept) < self._settings.maps_max:
                 kept.setdefault(key, each)
@@ -256,7 +257,7 @@ class LandmarkSlam:
     def _explain(
         self, known: LandmarkMap, glimpse: Glimpse, now: Floats, seen: set[int]
     ) -> list[LandmarkMap]:
-        """Return what a map becomes if a thing is one or another of its landmarks, or a new one."""
+        """Branch a map for each way to explain a glimpse: a known landmark or a new one."""
         sighting = glimpse.sighting
         new = math.log(self._settings.density)
         if not known.numbers:
@@ -276,7 +277,7 @@ class LandmarkSlam:
         others = {known.taken_for.get(number) for number in seen - {sighting.number}}
         likeness[[number in others for number in known.numbers]] = -math.inf
         if row >= 0:
-            # It is not where it was. What it is will be clearer later.
+            # The object is not at its landmark's position; associate it again later.
             lost = math.log(FALSE_DENSITY) - APART / 2.0
             found = self._slipped(known, glimpse, now, likeness, lost - BRANCH, row)
             known.weight += lost
@@ -295,7 +296,7 @@ class LandmarkSlam:
         return found
 
     def _begin(self, known: LandmarkMap, glimpse: Glimpse, now: Floats) -> None:
-        """Take a thing for a new landmark, with its number unless one that began with it has it."""
+        """Create a landmark from a glimpse, using the sighting's number if it is free."""
         number = glimpse.sighting.number
         known.begin(glimpse, now, self._sightings.number() if number in known.numbers else number)
 
@@ -309,10 +310,10 @@ class LandmarkSlam:
         row: int = -1,
     ) -> list[LandmarkMap]:
         """
-        Return maps in which a thing is a known one, and the robot elsewhere than it thinks.
+        Return maps that explain a glimpse as a known landmark after wheel slip.
 
-        :param worth_min: what is less likely is left out.
-        :param row: of the landmark that it is; -1: any.
+        :param worth_min: minimum log-likelihood of a returned hypothesis.
+        :param row: row of the landmark to match; -1 for any.
         """
         elsewhere = known.copy()
         elsewhere.filter.slip(SLIP_M, SLIP_TURN)
@@ -335,14 +336,14 @@ class LandmarkSlam:
         now: Floats,
         rounds: int = 1,
     ) -> LandmarkMap:
-        """Take a thing for a landmark."""
+        """Associate a glimpse with a landmark."""
         known.weight += worth
         known.taken_for[glimpse.sighting.number] = known.numbers[row]
         known.correct(row, glimpse, now, rounds)
         return known
 
     def _miss(self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[View]) -> None:
-        """Count against a map what should have been in view, and forget what is not there."""
+        """Penalize a map for visible landmarks that were missed, and drop unlikely ones."""
         settings = self._settings
         if not known.numbers:
             return
@@ -358,7 +359,7 @@ class LandmarkSlam:
         missed &= [number not in others for number in known.numbers]
         rows = np.flatnonzero(missed)
         against = news(known.looked[rows], now) * math.log1p(-settings.detection_probability)
-        # A thing that was only seen for a moment may have been passing, or waiting.
+        # An object seen only briefly may have been passing or waiting.
         rested_s = np.maximum(known.seen_s[rows] - known.first_s[rows], 0.0) + RESTS_S
         unseen_s = np.clip(now[0] - known.seen_s[rows], 1e-3, None)
         stayed = np.log(np.maximum(rested_s / unseen_s, STAYED_MIN))
@@ -369,7 +370,7 @@ class LandmarkSlam:
         known.drop(np.union1d(np.flatnonzero(known.odds < ODDS_MIN), spare))
 
     def _join(self, known: LandmarkMap) -> None:
-        """Take two landmarks for one that have come together: the robot has closed a loop."""
+        """Merge two landmarks that have converged after a loop closure."""
         worths = known.duplicates(self._settings.density)
         # The landmark that remains is the older one, and never a borrowed one.
         first = np.triu(np.ones(worths.shape, np.bool_), 1) | known.borrowed
@@ -388,12 +389,12 @@ class LandmarkSlam:
 
     def borrow(self, team: Landmarks, names: Sequence[str]) -> None:
         """
-        Localize by the landmarks of other robots, too, in place of those given before.
+        Also localize against the peers' landmarks, replacing any borrowed earlier.
 
-        :param team: in the frame of this map.
-        :param names: the labels of their beliefs, whose last column is for all others.
+        :param team: the peers' landmarks, in this map's frame.
+        :param names: labels of their belief columns; the last column is for all other labels.
         """
-        # The identity matrix of the labels, in the columns of this robot.
+        # Matrix that maps the team's label columns to this robot's.
         columns = self._labels.scores([{name: 1.0} for name in names])
         beliefs = team.beliefs[:, :-1] @ columns
         beliefs[:, 0] += team.beliefs[:, -1]
@@ -403,10 +404,10 @@ class LandmarkSlam:
             each.widen(beliefs.shape[1])
             each.borrow(team, numbers, self._now)
 
-    # -- what others are told ---------------------------------------------------------------------
+    # -- output for other robots -------------------------------------------------------------------
 
     def preview(self, stamp_ns: int) -> Tracks:
-        """Return `tracks` as they would be if the waiting moments were judged now."""
+        """Return `tracks` as they would be if the pending moments were evaluated now."""
         if not 0 < len(self._maps[0].numbers) <= PREVIEW_MAX:
             return self.tracks(stamp_ns)
         if self._preview is None:
@@ -418,5 +419,5 @@ class LandmarkSlam:
         return self._preview.tracks(stamp_ns, self._labels.names, self._settings.density)
 
     def tracks(self, stamp_ns: int) -> Tracks:
-        """Return the landmarks as tracks of things at rest, in the frame of the map."""
+        """Return the landmarks as stationary tracks in the map frame."""
         return self._maps[0].tracks(stamp_ns, self._labels.names, self._settings.density)

@@ -1,9 +1,9 @@
 """
-Which landmarks of a robot are other robots of its swarm.
+Detection of landmarks that are actually other robots of the swarm.
 
-A robot that waits or drives slowly looks like an object at rest. It reports its pose in its own
-frame, and that frame may be aligned only minutes later. So the paths of all robots are kept, and
-earlier landmarks are compared with them again whenever the frames are fitted.
+A waiting or slow robot looks like a stationary object. It reports its pose in its own frame, which
+may be aligned only minutes later. The paths of all robots are therefore stored, and compared with
+earlier landmarks whenever the frames are refitted.
 """
 
 from __future__ import annotations
@@ -23,21 +23,21 @@ from swarm_consensus.perception.tracker import Tracks
 POSES_MAX, PERIOD_S = 600, 1.0
 # A pose is valid for this long. After a longer silence the robot may have restarted elsewhere.
 POSE_AGE_MAX_S, SILENT_S = 6.0, 30.0
-# The radius of a robot plus the error of its pose, in m, and the standard deviations of a landmark.
+# Robot radius plus pose error in m, and the number of landmark standard deviations added to it.
 NEAR_M, DEVIATIONS = 0.6, 2.0
-# A robot that drives slowly can be taken for one landmark for this long.
+# A slow robot can be mistaken for a single landmark for this long.
 VISIT_S = 20.0
 
 
 @dataclass(slots=True)
 class _Path:
     """
-    Where one robot has been.
+    The recorded path of one robot.
 
-    :param frame: number of its own frame.
+    :param frame: number of that robot's own frame.
     :param last: its newest pose in that frame.
     :param points: time in s, x and y in that frame.
-    :param way: from that frame to the frame of this robot, as last known.
+    :param way: last known transform from that frame to this robot's frame.
     """
 
     frame: int
@@ -48,7 +48,7 @@ class _Path:
     way: Alignment | None = None
 
     def restart(self, frame: int) -> None:
-        """Convert the path to a new frame of its robot, which begins at the newest pose."""
+        """Convert the path to the robot's new frame, whose origin is its newest pose."""
         times, *places = np.array(self.points).T
         moved = self.last.inverse().apply(np.column_stack(places))
         self.points = deque(zip(times.tolist(), *moved.T.tolist(), strict=True), POSES_MAX)
@@ -63,7 +63,7 @@ class TeamPaths:
         self._paths: dict[str, _Path] = {}
 
     def restart(self) -> None:
-        """Forget the transforms, because this robot has begun a new frame."""
+        """Discard the transforms after this robot has started a new frame."""
         for path in self._paths.values():
             path.way = None
 
@@ -72,7 +72,7 @@ class TeamPaths:
         Add the newest poses.
 
         :param pages: the first page of each robot.
-        :param ways: from the frames of robots to that of this one, where they are known.
+        :param ways: known transforms from other robots' frames to this robot's.
         """
         self._paths = {robot: path for robot, path in self._paths.items() if robot in pages}
         for robot, page in pages.items():
@@ -95,9 +95,9 @@ class TeamPaths:
         return path
 
     def among(self, landmarks: Tracks) -> NDArray[np.bool_]:
-        """Return which landmarks had a robot at their place at their first and last visit."""
+        """Return which landmarks coincided with a robot when first and last seen."""
         first_s, last_s = landmarks.first_seen_ns / 1e9, landmarks.last_seen_ns / 1e9
-        # The landmark of a robot that drives is in the middle of the way on which it was seen.
+        # A moving robot's landmark lies in the middle of its observed path.
         inwards_s = np.minimum((last_s - first_s) / 2.0, VISIT_S / 2.0)
         seen_s = np.stack((first_s + inwards_s, last_s - inwards_s))
         reach = NEAR_M + DEVIATIONS * deviations(landmarks.covariances)

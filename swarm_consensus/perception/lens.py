@@ -1,9 +1,9 @@
 """
-How a lens bends rays: the distortion models of sensor_msgs/distortion_models.hpp.
+Lens distortion models of sensor_msgs/distortion_models.hpp.
 
-A lens turns the direction of a ray into a point of the picture plane at distance 1, and back. The
-way back has no closed form, and is found by Newton's method. The polynomials of a calibration hold
-only as far as they grow: a pixel further out has no way back, and the answer is nan.
+A lens maps a ray direction to a point on the image plane at distance 1, and back. The inverse has
+no closed form and is computed with Newton's method. The calibration polynomials are valid only
+while they increase; pixels further out yield NaN.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from swarm_consensus.perception.errors import PerceptionError
 Floats = NDArray[np.float64]
 
 NEWTON_STEPS = 20
-# On the picture plane: a ten-thousandth of a pixel with a focal length of 1,000 pixels.
+# Image plane tolerance: 0.0001 pixels at a focal length of 1,000 pixels.
 TOLERANCE = 1e-7
-# How far out a calibration is looked at: 84 degrees off the axis of a plain lens.
+# Maximum radius for evaluating a calibration: 84 degrees off the axis of an ideal lens.
 PLANE_MAX = 10.0
-# Numbers of coefficients that OpenCV knows: k1 k2 p1 p2, k3, k4 k5 k6, s1 to s4, and two of a tilt.
+# Coefficient counts that OpenCV accepts: k1 k2 p1 p2, k3, k4 k5 k6, s1 to s4, and two for tilt.
 BROWN_COUNTS = (0, 4, 5, 8, 12, 14)
 
 
@@ -31,24 +31,24 @@ class Lens(Protocol):
     """One distortion model with its coefficients."""
 
     def to_plane(self, directions: Floats) -> Floats:
-        """Return points of the plane, (n, 2), for directions of any length, (n, 3); or nan."""
+        """Project directions (n, 3) of any length onto the plane (n, 2); NaN if invalid."""
 
     def to_rays(self, plane: Floats) -> Floats:
-        """Return unit vectors, (n, 3), for points of the plane, (n, 2); or nan."""
+        """Return unit vectors (n, 3) for points (n, 2) on the plane; NaN if invalid."""
 
 
 class BrownLens:
     """
     `plumb_bob` and `rational_polynomial`: radial, tangential and thin prism distortion.
 
-    :param coefficients: 12 of them, in the order of OpenCV.
+    :param coefficients: 12 distortion coefficients, in OpenCV order.
     """
 
     def __init__(self, coefficients: Floats) -> None:
         self._coefficients = coefficients
         self._is_ideal = not coefficients.any()
         if not self._is_ideal:
-            # Further out the picture would fold over itself.
+            # Beyond this radius the image would fold over itself.
             radii = np.linspace(0.0, PLANE_MAX, 2001)
             bent = self._bend(np.stack([radii, np.zeros_like(radii)], axis=1))[0][:, 0]
             self._radius_max = _end_of_growth(radii, bent)
@@ -74,7 +74,7 @@ class BrownLens:
         above = 1 + r2 * (k1 + r2 * (k2 + r2 * k3))
         below = 1 + r2 * (k4 + r2 * (k5 + r2 * k6))
         radial = above / below
-        # By r2, of which the derivatives are 2x and 2y.
+        # Derivative with respect to r2, whose own derivatives are 2x and 2y.
         slope = (k1 + r2 * (2 * k2 + 3 * k3 * r2)) / below
         slope -= radial * (k4 + r2 * (2 * k5 + 3 * k6 * r2)) / below
         bent = np.stack(
@@ -109,13 +109,13 @@ class BrownLens:
         return np.where(met[:, None], plane, np.nan)
 
     def _within(self, plane: Floats) -> Floats:
-        """Draw points in to where the polynomials hold."""
+        """Clamp points to the radius within which the polynomials are valid."""
         radius = np.hypot(plane[:, 0], plane[:, 1])
         return plane * (self._radius_max / np.maximum(radius, self._radius_max))[:, None]
 
 
 class FisheyeLens:
-    """`equidistant`, of Kannala and Brandt: the angle off the axis is bent, by 4 coefficients."""
+    """`equidistant` (Kannala and Brandt): 4 coefficients distort the off-axis angle."""
 
     def __init__(self, coefficients: Floats) -> None:
         self._coefficients = coefficients
@@ -125,7 +125,7 @@ class FisheyeLens:
     def to_plane(self, directions: Floats) -> Floats:
         aside = np.hypot(directions[:, 0], directions[:, 1])
         angle = np.arctan2(aside, directions[:, 2])
-        # Straight ahead every direction aside is as good.
+        # On the optical axis the radial direction is arbitrary.
         scale = self._bend(angle)[0] / np.where(aside > 0, aside, 1.0)
         scale = np.where(angle <= self._angle_max, scale, np.nan)
         return np.asarray(directions[:, :2] * scale[:, None])
@@ -158,8 +158,8 @@ def lens_for(model: str, coefficients: Sequence[float]) -> Lens:
     """
     Return the lens of a camera_info.
 
-    :param model: its distortion_model; '' counts as `plumb_bob`, which some drivers leave out.
-    :raises PerceptionError: another model, or coefficients that do not fit it.
+    :param model: its distortion_model; '' means `plumb_bob`, since some drivers omit it.
+    :raises PerceptionError: the model is unknown or the coefficients do not fit it.
     """
     given = np.array(coefficients, np.float64)
     if not np.isfinite(given).all():
@@ -191,13 +191,13 @@ def lens_for(model: str, coefficients: Sequence[float]) -> Lens:
 
 
 def _filled(given: Floats, count: int) -> Floats:
-    """Return coefficients with zeros for those that are left out."""
+    """Pad the coefficients with zeros."""
     result = np.zeros(count)
     result[: given.size] = given
     return result
 
 
 def _end_of_growth(radii: Floats, bent: Floats) -> float:
-    """Return the last of `radii` up to which `bent` grows all the way."""
+    """Return the largest radius up to which `bent` increases monotonically."""
     falls = np.flatnonzero(np.diff(bent) <= 0)
     return float(radii[falls[0]] if falls.size else radii[-1])

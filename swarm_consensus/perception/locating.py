@@ -1,10 +1,9 @@
 """
-From boxes in the images of a robot to objects with a place, by a depth camera, a lidar, the ground
-or their size.
+Locating of image detections using a depth camera, a lidar, the ground plane or object size.
 
-The transforms and the measurement of an image are collected while the detector runs, so it may take
-any time. Boxes wait here for data that is still on its way, for a bounded time. What cannot be
-located is counted with its reason.
+The transforms and measurement for an image are collected while the detector runs, so the detector
+may be arbitrarily slow. Boxes wait a limited time for missing data. Boxes that cannot be located
+are counted by reason.
 """
 
 from __future__ import annotations
@@ -45,18 +44,18 @@ Floats = NDArray[np.float64]
 
 SECOND = 1_000_000_000
 WAITING_MAX = 50
-# How far the stamps of a picture and of its depth or scan may be apart.
+# Maximum stamp difference between an image and its depth image or scan.
 APART_MAX_NS = SECOND // 10
-# Limits of the measurements that are kept for images that have not reached the detector yet.
+# Buffer limits for measurements whose images have not reached the detector yet.
 KEPT_MAX, KEPT_BYTES_MAX = 300, 128 * 2**20
-# A stamp so far behind the previous one: a simulation or a recording restarted.
+# A stamp this far behind the previous one means that a simulation or recording restarted.
 RESTART_NS = 2 * SECOND
-# Two cameras that are no further apart see the same pixels.
+# Cameras within this distance of each other count as registered.
 SAME_PLACE_M = 0.002
 
 
 class Way(Enum):
-    """What tells how far a thing is."""
+    """Method for determining the distance of an object."""
 
     DEPTH = 'depth'
     SCAN = 'scan'
@@ -65,7 +64,7 @@ class Way(Enum):
     SIZE = 'size'
 
 
-# How it is counted and called if nothing was measured at the time of a picture.
+# Counter and display name used when an image has no matching measurement.
 MISSING = {
     Way.DEPTH: ('no_depth_picture', 'depth image'),
     Way.SCAN: ('no_scan', 'scan'),
@@ -76,10 +75,10 @@ MISSING = {
 @value
 class Boxes:
     """
-    What a detector found in one picture.
+    The detections in one image.
 
-    :param frame: of the camera.
-    :param corners: x_min, y_min, x_max, y_max in pixels of the picture, shape (n, 4).
+    :param frame: camera frame.
+    :param corners: x_min, y_min, x_max, y_max in image pixels, shape (n, 4).
     :param scores: shape (n,).
     """
 
@@ -95,9 +94,9 @@ class Measured:
     """
     A depth image, scan or point cloud.
 
-    :param read: returns a DepthPicture, or points in `frame`, shape (n, 3); raises PerceptionError.
-        Only what is needed is read.
-    :param size: of the message, in bytes.
+    :param read: lazily decodes a DepthPicture, or points in `frame` of shape (n, 3); raises
+        PerceptionError.
+    :param size: message size, in bytes.
     """
 
     frame: str
@@ -109,14 +108,14 @@ class Measured:
 @value
 class LocatingSettings:
     """
-    How boxes become places.
+    Settings for converting boxes to 3D positions.
 
-    :param frame: with z up, fixed to the robot; '': base_footprint, or else base_link.
-    :param ground_z: height of the ground in it, in m.
-    :param heights: of things in m, by label, for Way.SIZE.
-    :param rounded: labels of things that touch the ground under their middle, for Way.GROUND.
+    :param frame: robot-fixed frame with z up; '' selects base_footprint, or else base_link.
+    :param ground_z: ground height in that frame, in m.
+    :param heights: object heights in m by label, for Way.SIZE.
+    :param rounded: labels of objects that touch the ground below their centre, for Way.GROUND.
     :param wait_s: how long boxes wait for depth, scan or transform.
-    :param topic: of the measurements, for error messages; `camera_topic` that of the calibration.
+    :param topic: measurement topic, for error messages; `camera_topic` is the calibration topic.
     """
 
     way: Way
@@ -133,9 +132,9 @@ class LocatingSettings:
 @value
 class Located:
     """
-    Things of one picture in the frame of its camera.
+    The located objects of one image, in its camera frame.
 
-    :param up: takes the axes of the robot, along which the sizes are, into that frame.
+    :param up: rotation from the robot's axes, along which sizes are given, to the camera frame.
     """
 
     frame: str
@@ -147,7 +146,7 @@ class Located:
 
 
 class _MayComeError(PerceptionError):
-    """Something is missing that may still be on its way."""
+    """Required data is missing but may still arrive."""
 
 
 @dataclass(slots=True)
@@ -155,8 +154,8 @@ class _Context:
     """
     The data that belongs to one image, filled in as it arrives.
 
-    :param level: the frame of the robot in which `view` is.
-    :param to_level: takes the points of a scan or cloud into that frame.
+    :param level: robot frame in which `view` is expressed.
+    :param to_level: transform from the scan or cloud frame to `level`.
     """
 
     frame: str
@@ -177,13 +176,13 @@ class _Waiting:
 
 class Locating:
     """
-    The places of what the cameras of a robot see.
+    Locates the objects that a robot's cameras detect.
 
-    :ivar transforms: to be fed with /tf and /tf_static.
-    :ivar problems: boxes and pictures that are no good input.
-    :ivar unseen: things whose distance nothing tells, as happens all the time.
-    :ivar taken: how many things could be located.
-    :ivar warning: an assumption that the places depend on, and that the user should confirm.
+    :ivar transforms: buffer that the caller must feed from /tf and /tf_static.
+    :ivar problems: errors for invalid boxes and images.
+    :ivar unseen: objects whose distance cannot be determined, which is common.
+    :ivar taken: number of objects located.
+    :ivar warning: an assumption behind the positions that the user should confirm.
     """
 
     def __init__(self, settings: LocatingSettings) -> None:
@@ -199,39 +198,39 @@ class Locating:
 
     @property
     def waits(self) -> bool:
-        """Return whether boxes wait for something."""
+        """Return whether any boxes are waiting for data."""
         return bool(self._waiting)
 
     @property
     def awaited(self) -> frozenset[str]:
-        """Frames for whose next transform boxes wait."""
+        """Frames whose next transform the waiting boxes need."""
         return frozenset().union(*(each.awaited for each in self._waiting))
 
     def know_camera(self, frame: str, camera: Camera) -> None:
-        """Take the calibration of a camera."""
+        """Store the calibration of a camera."""
         self._cameras[frame.lstrip('/')] = camera
 
     def measure(self, measured: Measured) -> None:
-        """Take a depth image, scan or point cloud."""
+        """Buffer a depth image, scan or point cloud."""
         kept = self._measured
         if kept and measured.stamp_ns < kept[-1].stamp_ns - RESTART_NS:
             kept.clear()
         kept.append(measured)
         self.collect()
         size = sum(each.size for each in kept)
-        # Two are needed to choose the nearer one, however large they are.
+        # Always keep two, regardless of size, so that the nearer one can be chosen.
         while len(kept) > KEPT_MAX or (size > KEPT_BYTES_MAX and len(kept) > 2):
             size -= kept.pop(0).size
 
     def expect(self, frame: str, stamp_ns: int) -> None:
-        """Keep the data that belongs to the image on which the detector starts."""
+        """Retain the data for the image that the detector is starting on."""
         self._expected = _Context(frame.lstrip('/'), stamp_ns)
         self.collect()
 
     def collect(self) -> None:
-        """Set aside the data that has arrived for that image; to be called now and then."""
+        """Collect the data that has arrived for the expected image; call periodically."""
         if self._expected is not None:
-            # `step` tries again when the boxes have come, and reports the error then.
+            # `step` retries when the boxes arrive, and reports the error then.
             with suppress(PerceptionError):
                 self._find_view(self._expected)
                 self._find_measured(self._expected, patient=True)
@@ -241,7 +240,7 @@ class Locating:
             self._measured.pop(0)
 
     def add(self, boxes: Boxes, now_ns: int) -> None:
-        """Take what was found in a picture; `step` locates it."""
+        """Queue the detections of an image; `step` locates them."""
         context = self._expected
         image = (boxes.frame.lstrip('/'), boxes.stamp_ns)
         if context is not None and (context.frame, context.stamp_ns) == image:
@@ -255,7 +254,7 @@ class Locating:
             self._waiting.append(_Waiting(boxes, context, now_ns))
 
     def step(self, now_ns: int) -> list[Located]:
-        """Return what could be located since the last call, a picture without things too."""
+        """Return the results completed since the last call, including empty images."""
         waiting, self._waiting = self._waiting, []
         found = []
         for each in waiting:
@@ -271,7 +270,7 @@ class Locating:
                 else:
                     self.problems.add(error, max(len(each.boxes.corners), 1))
         if waiting:
-            # Boxes come in the order of their pictures.
+            # Boxes arrive in image order.
             oldest_ns = min(each.boxes.stamp_ns for each in self._waiting or waiting[-1:])
             self._drop_before(oldest_ns - APART_MAX_NS)
         return found
@@ -329,7 +328,7 @@ class Locating:
         return context.view
 
     def _find_measured(self, context: _Context, patient: bool) -> None:
-        """Fill in the depth image, scan or cloud, if the way needs one."""
+        """Fill in the depth image, scan or cloud, if the locating method needs one."""
         if self._settings.way not in MISSING:
             return
         if context.measured is None:
@@ -341,7 +340,7 @@ class Locating:
 
     def _nearest(self, stamp_ns: int, patient: bool) -> Measured:
         """
-        Return the measurement of a time.
+        Return the measurement closest to a stamp.
 
         :param patient: whether to wait for a better one.
         """
@@ -362,7 +361,7 @@ class Locating:
         return nearest
 
     def _then(self, context: _Context, measured: Measured) -> Transform:
-        """Return what takes measured points to where the robot was at the time of the image."""
+        """Return the transform from the measurement to the robot frame at the image time."""
         lookup, level = self.transforms.lookup, context.level
         for still in self.transforms.above(level):
             if is_named(still, 'odom'):
@@ -371,7 +370,7 @@ class Locating:
         return lookup(level, measured.frame, context.stamp_ns)
 
     def _check_registered(self, context: _Context, measured: Measured) -> None:
-        """Refuse depth that another camera sees than that of the picture."""
+        """Reject a depth image that is not registered to the detection camera."""
         sensor, other = context.frame, measured.frame.lstrip('/')
         if sensor == other:
             return
@@ -404,7 +403,8 @@ class Locating:
         self.warning = ''
         if is_named(base, 'base_footprint') or self._settings.ground_z:
             return base
-        # Many robots have base_footprint below base_link in the tree, so not above the camera.
+        # Many robots have base_footprint as a child of base_link, so it is not an ancestor of the
+        # camera.
         footprint = base.removesuffix('base_link') + 'base_footprint'
         if base in self.transforms.above(footprint):
             return footprint

@@ -1,22 +1,22 @@
 """
-Where things are that stand still, move off and stop again.
+Motion filter for objects that alternate between resting and moving.
 
 An interacting multiple model filter (Blom and Bar-Shalom, "The interacting multiple model algorithm
-for systems with Markovian switching coefficients", 1988) of two Kalman filters: a thing at rest,
-and one whose velocity fades over some seconds. A thing that moves off starts with any velocity, as
-the models have states of different size (Yuan, Bar-Shalom, Willett and Hardiman, "A multiple IMM
-estimation approach with unbiased mixing for thrusting projectiles", 2012).
+for systems with Markovian switching coefficients", 1988) combines two Kalman filters: one for an
+object at rest, and one whose velocity decays over a few seconds. An object that starts moving has
+an unknown velocity, as the models' states differ in size (Yuan, Bar-Shalom, Willett and Hardiman,
+"A multiple IMM estimation approach with unbiased mixing for thrusting projectiles", 2012).
 
-Part of the error of a position lasts: the pose of the robot, the calibration, the side from which a
-thing is seen. Counted as new each time, it would make a thing that is looked at for a while far too
-certain. So each state holds position, velocity and the error that lasts, a Gauss-Markov process.
+Part of a position error is persistent: it comes from the robot's pose, the calibration and the
+viewing side. Treating it as independent would make a long-observed object far too certain. Each
+state therefore holds position, velocity and the persistent error, a Gauss-Markov process.
 
-An estimate stays as it was at its last detection, and is predicted from there in one step. So a
-thing that is hidden for long is still expected where it stood. A detection that comes late corrects
-the newer estimate by what was then (Bar-Shalom, "Update with out-of-sequence measurements in
-tracking: exact solution", 2002, algorithm C).
+An estimate is stored as of its last detection and predicted from there in one step, so a
+long-hidden object is still expected at its old position. A late detection corrects the newer
+estimate by retrodiction (Bar-Shalom, "Update with out-of-sequence measurements in tracking: exact
+solution", 2002, algorithm C).
 
-All functions work on many things at once. Arrays: [2 models, things, 9 or 9 x 9].
+All functions are vectorized over objects. Arrays are [2 models, things, 9 or 9 x 9].
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ Indices = NDArray[np.intp]
 REST, MOVING = 0, 1
 POSITION, VELOCITY, ERROR = slice(0, 3), slice(3, 6), slice(6, 9)
 STATE = 9
-# Of a model that was ruled out, so that it can come back.
+# Minimum model probability, so that a ruled-out model can recover.
 PROBABILITY_MIN = 1e-9
 LOG_MAX = 100.0
 
@@ -42,15 +42,16 @@ LOG_MAX = 100.0
 @dataclass(frozen=True, slots=True)
 class Motion:
     """
-    What is known of how things move, and of the errors of their positions.
+    Parameters of object motion and position errors.
 
-    :param speed: standard deviation of the velocity of moving things along each axis, in m/s.
-    :param steady_s: time over which a velocity fades.
-    :param moves_off_s: how long things rest on average.
-    :param stops_s: how long things move on average.
-    :param creep: how far a thing at rest may shift in a second, in m; grows with the root of time.
-    :param lasting: share of the variance of a position that lasts, from 0 to below 1.
-    :param lasting_s: time over which that error fades; > 0.
+    :param speed: per-axis standard deviation of a moving object's velocity, in m/s.
+    :param steady_s: decay time of the velocity.
+    :param moves_off_s: mean time that objects stay at rest.
+    :param stops_s: mean time that objects keep moving.
+    :param creep: drift of a resting object in one second, in m; it grows with the square root of
+        time.
+    :param lasting: persistent fraction of the position variance, from 0 to below 1.
+    :param lasting_s: decay time of the persistent error; > 0.
     """
 
     speed: float = 1.0
@@ -65,12 +66,12 @@ class Motion:
 @dataclass(slots=True)
 class Bodies:
     """
-    Estimates of things, each at the time of its last detection.
+    State estimates of objects, each at the time of its last detection.
 
-    :param times: in s, [things].
+    :param times: detection times in s, [things].
     :param means: [2, things, 9].
     :param covariances: [2, things, 9, 9].
-    :param moving: probability that it moves, [things].
+    :param moving: probability that each object is moving, [things].
     """
 
     times: Floats
@@ -80,26 +81,26 @@ class Bodies:
 
     @staticmethod
     def none() -> Bodies:
-        """Return no things."""
+        """Return an empty set of estimates."""
         return Bodies(
             np.zeros(0), np.zeros((2, 0, STATE)), np.zeros((2, 0, STATE, STATE)), np.zeros(0)
         )
 
     def take(self, which: Indices | NDArray[np.bool_]) -> Bodies:
-        """Return some of them."""
+        """Return the selected estimates."""
         return Bodies(
             self.times[which], self.means[:, which], self.covariances[:, which], self.moving[which]
         )
 
     def put(self, which: Indices, other: Bodies) -> None:
-        """Replace some of them."""
+        """Replace the selected estimates."""
         self.times[which] = other.times
         self.means[:, which] = other.means
         self.covariances[:, which] = other.covariances
         self.moving[which] = other.moving
 
     def joined(self, other: Bodies) -> Bodies:
-        """Return these and others."""
+        """Return these estimates concatenated with others."""
         return Bodies(
             np.concatenate((self.times, other.times)),
             np.concatenate((self.means, other.means), axis=1),
@@ -109,13 +110,13 @@ class Bodies:
 
 
 def born(motion: Motion, time_s: float, positions: Floats, covariances: Floats) -> Bodies:
-    """Return things that are seen for the first time."""
+    """Return the initial estimates of newly detected objects."""
     count = len(positions)
     means = np.zeros((2, count, STATE))
     means[:, :, POSITION] = positions
     whole = np.zeros((2, count, STATE, STATE))
     whole[:, :, POSITION, POSITION] = covariances
-    # What is seen off by the lasting error stands on its other side.
+    # The position error is anticorrelated with the persistent detection error.
     lasting = motion.lasting * covariances
     whole[:, :, ERROR, ERROR] = lasting
     whole[:, :, POSITION, ERROR] = whole[:, :, ERROR, POSITION] = -lasting
@@ -128,13 +129,13 @@ def born(motion: Motion, time_s: float, positions: Floats, covariances: Floats) 
 @dataclass(frozen=True, slots=True)
 class Forecast:
     """
-    Things as they are expected at a time, and where they would be detected then.
+    Predicted states and expected detections at a given time.
 
-    :param bodies: the things; those seen since then as they are.
-    :param positions: where a detection is expected, [2, things, 3].
-    :param spread: covariance of that without the error of the detection, [2, things, 3, 3].
-    :param late: how long before the last detection of each thing the time is, in s; 0: after it.
-    :param fresh: share of the lasting error that has changed since that detection.
+    :param bodies: predicted states; objects detected after that time are unchanged.
+    :param positions: expected detection positions, [2, things, 3].
+    :param spread: their covariances without the detection error, [2, things, 3, 3].
+    :param late: seconds by which the time precedes each object's last detection; 0 if it is later.
+    :param fresh: fraction of the persistent error that has changed since that detection.
     """
 
     bodies: Bodies
@@ -145,7 +146,7 @@ class Forecast:
 
 
 def forecast(motion: Motion, bodies: Bodies, time_s: float) -> Forecast:
-    """Return what is expected at a time."""
+    """Return the forecast for a given time."""
     late = np.maximum(bodies.times - time_s, 0.0)
     fresh = 1.0 - np.exp(-2.0 * np.abs(bodies.times - time_s) / motion.lasting_s)
     bodies = predicted(motion, bodies, time_s)
@@ -158,7 +159,7 @@ def likelihoods(
     motion: Motion, expected: Forecast, things: Indices, positions: Floats, covariances: Floats
 ) -> tuple[Floats, Floats]:
     """
-    Return how well detections fit to things, one detection for each of `things`.
+    Return how well each detection fits the corresponding object in `things`.
 
     :returns: squared Mahalanobis distance and natural-log density, [2, detections] each.
     """
@@ -176,13 +177,14 @@ def corrected(
     log_density: Floats,
 ) -> Bodies:
     """
-    Return things after a detection of each.
+    Return the estimates updated with one detection each.
 
-    :param log_density: of the detections, as from `likelihoods`.
+    :param log_density: log-densities of the detections, from `likelihoods`.
     """
     bodies = expected.bodies.take(things)
     late, fresh = expected.late[things], expected.fresh[things]
-    # What has changed of the lasting error is part of the state, unless the state is newer.
+    # Add the change in the persistent error to the state, unless the state is newer than the
+    # detection.
     changed = (motion.lasting * np.where(late > 0.0, 0.0, fresh))[:, None, None] * covariances
     bodies.covariances[:, :, ERROR, ERROR] += changed
     across = _observed(motion, bodies.covariances, late).swapaxes(-1, -2)
@@ -199,16 +201,16 @@ def corrected(
 
 
 def likelier(moving: Floats, log_ratio: Floats) -> Floats:
-    """Return the probability that things move, after what is so many times likelier if they do."""
+    """Return the probability of moving, updated with a log-likelihood ratio."""
     odds = np.exp(np.clip(-log_ratio, -LOG_MAX, LOG_MAX))
     return _probable(moving / (moving + (1.0 - moving) * odds))
 
 
 def likeliest(bodies: Bodies) -> tuple[Floats, Floats]:
     """
-    Return position and velocity by the likelier model, and their covariance: [things, 6 (x 6)].
+    Return the likelier model's position, velocity and covariance, [things, 6 (x 6)].
 
-    A mean over both would place a thing that rests, and was not seen for an hour, anywhere.
+    Averaging both models would lose the position of a resting object that was not seen for an hour.
     """
     model = (bodies.moving > 0.5).astype(np.intp)
     things = np.arange(len(model))
@@ -216,7 +218,7 @@ def likeliest(bodies: Bodies) -> tuple[Floats, Floats]:
 
 
 def predicted(motion: Motion, bodies: Bodies, time_s: float) -> Bodies:
-    """Return things at a time; those seen since then as they are."""
+    """Predict the states at a given time; objects detected later are unchanged."""
     steps = np.maximum(time_s - bodies.times, 0.0)
     bodies = _mixed(motion, bodies, steps)
     fade = np.exp(-steps / motion.steady_s)
@@ -224,7 +226,7 @@ def predicted(motion: Motion, bodies: Bodies, time_s: float) -> Bodies:
     means = _after(motion, bodies.means[..., None], fade, lasts)[..., 0]
     covariances = _after(motion, bodies.covariances, fade, lasts).swapaxes(-1, -2)
     covariances = _after(motion, covariances, fade, lasts)
-    # An Ornstein-Uhlenbeck velocity, and the way that it makes.
+    # Process noise of an Ornstein-Uhlenbeck velocity and the resulting displacement.
     variance, tau = motion.speed**2, motion.steady_s
     way = variance * tau * (2.0 * steps - tau * (3.0 - 4.0 * fade + fade**2))
     both = variance * tau * (1.0 - fade) ** 2
@@ -238,12 +240,12 @@ def predicted(motion: Motion, bodies: Bodies, time_s: float) -> Bodies:
 
 
 def _mixed(motion: Motion, bodies: Bodies, steps: Floats) -> Bodies:
-    """Return the things after some have moved off and some have stopped."""
+    """Mix the two models to account for objects starting and stopping."""
     off, stop = 1.0 / motion.moves_off_s, 1.0 / motion.stops_s
     turned = (1.0 - np.exp(-(off + stop) * steps)) / (off + stop)
     started, stopped = (1.0 - bodies.moving) * off * turned, bodies.moving * stop * turned
     moving = bodies.moving + started - stopped
-    # What each model takes over from the other: no velocity at rest, any at the start.
+    # Swap the model states: velocity is zero at rest and unknown when starting to move.
     means, covariances = bodies.means[::-1].copy(), bodies.covariances[::-1].copy()
     means[:, :, VELOCITY] = 0.0
     covariances[:, :, VELOCITY] = 0.0
@@ -260,7 +262,7 @@ def _mixed(motion: Motion, bodies: Bodies, steps: Floats) -> Bodies:
 
 
 def _after(motion: Motion, states: Floats, fade: Floats, lasts: Floats) -> Floats:
-    """Return states [2, things, 9, columns] after velocity and lasting error have faded so far."""
+    """Propagate states [2, things, 9, columns], decaying velocity and persistent error."""
     result = states.copy()
     fade, lasts = fade[:, None, None], lasts[:, None, None]
     way = motion.steady_s * (1.0 - fade) * states[MOVING, :, VELOCITY]
@@ -271,7 +273,7 @@ def _after(motion: Motion, states: Floats, fade: Floats, lasts: Floats) -> Float
 
 
 def _observed(motion: Motion, states: Floats, late: Floats) -> Floats:
-    """Return where states [2, things, 9, columns] would have been detected some time ago."""
+    """Return the detections expected from states [2, things, 9, columns] `late` s ago."""
     late = late[:, None, None]
     lasts = np.exp(-late / motion.lasting_s)
     found = states[:, :, POSITION] - late * states[:, :, VELOCITY] + lasts * states[:, :, ERROR]
@@ -279,5 +281,5 @@ def _observed(motion: Motion, states: Floats, late: Floats) -> Floats:
 
 
 def _probable(probability: Floats) -> Floats:
-    """Return a probability that leaves the other model a chance."""
+    """Clamp a probability so that neither model is ruled out."""
     return np.clip(probability, PROBABILITY_MIN, 1.0 - PROBABILITY_MIN)

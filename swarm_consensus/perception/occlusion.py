@@ -1,10 +1,10 @@
 """
 Decides which surface in a box is the detected object, and how certain that is.
 
-A box can also hold a nearer object that the detector did not report, and the background. The
-detected object reaches the edges of its box and ends there; the others do not. If the surface in
-the middle of the box fits in this way, it is the object. Otherwise each surface in the box is
-weighted by its fit: the best one gives the distance, and the others widen its variance.
+A box can also contain the background and a nearer object that the detector did not report. Only the
+detected object reaches the edges of its box and ends there. If the surface in the middle of the box
+does so, it is the object. Otherwise each surface in the box is weighted by its fit: the best one
+gives the distance, and the others increase its variance.
 """
 
 from __future__ import annotations
@@ -22,24 +22,26 @@ Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 Distance = TypeVar('Distance', float, Floats)
 
-# Bands along each edge of a box, in shares of its side: inside up to INSIDE, and outside from
-# EDGE_ERROR to AROUND. Small boxes get wider bands, by the error of an edge in pixels.
+# Bands along each box edge, as fractions of the side: inside up to INSIDE, outside from EDGE_ERROR
+# to AROUND. Small boxes get wider bands, based on the edge error in pixels.
 INSIDE, EDGE_ERROR, AROUND = 0.15, 0.07, 0.25
-# A surface is present in a band or a box from this share of its measurements. Table legs are thin.
+# Minimum fraction of the measurements in a band or box for a surface to be present. It is low
+# because table legs are thin.
 PRESENT = 0.04
-# A nearer surface hides an edge from this share of the band outside it.
+# A nearer surface hides an edge if it covers this fraction of the outer band.
 HIDING = 0.25
 # Likelihoods of an edge, given that the surface is the object: it continues beyond the edge (a
 # neighbour at the same distance), it ends too early, or a nearer surface hides its end.
 CONTINUES, TOO_SHORT, COVERED = 0.1, 0.1, 0.8
 # Prior of any other surface, relative to the one in the middle of the box.
 OTHER = 0.5
-# Weight of an object that a scan has missed, and its offset as a share of the distance.
+# Weight of the hypothesis that a scan missed the object, and its offset as a fraction of the
+# distance.
 MISSED, MISSED_SHARE = 0.04, 0.3
-# Less likely surfaces are ignored, relative to the best one.
+# Surfaces below this likelihood, relative to the best one, are ignored.
 RIVAL_MIN = 0.15
 SURFACES_MAX = 5
-# Half the height of the row in which the breadth is measured, as a share of the box.
+# Half the height of the row used to measure the width, as a fraction of the box.
 ROW, ROW_SAMPLES_MIN = 0.04, 4
 # Thickness of the floor in the measurements, and its growth per metre of distance.
 FLOOR_M, FLOOR_SHARE = 0.02, 0.01
@@ -51,7 +53,7 @@ class Reading:
     The near side of the object in a box.
 
     :param doubt: standard deviation of `distance` due to other surfaces that may be the object, m.
-    :param breadth: its width where it was measured, as a share of the box; a cone has half.
+    :param breadth: object width where it was measured, as a fraction of the box; 0.5 for a cone.
     :param hidden: left, top, right and bottom edge: whether the object may continue behind a nearer
         one there.
     """
@@ -74,8 +76,8 @@ def examine(samples: Samples, box: Floats, middle: float, focal: float, error_px
 
     :param samples: measurements in the `surroundings` of the box.
     :param middle: distance of the nearest surface in the middle of the box.
-    :param focal: focal length across, in pixels.
-    :param error_px: how far an edge of the box may be from that of the object in the samples.
+    :param focal: horizontal focal length, in pixels.
+    :param error_px: maximum offset between a box edge and the object's edge in the samples.
     """
     scene = _Scene(samples, box, focal, error_px)
     weights = {middle: scene.fit(middle)}
@@ -84,7 +86,7 @@ def examine(samples: Samples, box: Floats, middle: float, focal: float, error_px
             weights[other] = OTHER * scene.fit(other)
     best = max(weights, key=weights.__getitem__)
     if samples.height is None:
-        # A scan may have missed the object, or met only what stands in front of it.
+        # A scan may have missed the object, or hit only something in front of it.
         weights[best * (1.0 + MISSED_SHARE)] = MISSED
     rivals = {each: w for each, w in weights.items() if w > RIVAL_MIN * weights[best]}
     variance = sum(w * (each - best) ** 2 for each, w in rivals.items())
@@ -117,7 +119,7 @@ class _Scene:
             self._standing = self._height > _lowest(self._height) + _floor(distance)
 
     def fit(self, near: float) -> float:
-        """Return the likelihood that the surface at a distance is the object; 1: it fits."""
+        """Return the likelihood, at most 1, that the surface at a distance is the object."""
         offset = self._distance - near
         gap = _gap(near)
         body = self._standing & (offset > -gap) & (offset < gap + self._half_width * near)
@@ -131,7 +133,7 @@ class _Scene:
         return float(np.where(continues, CONTINUES, short).prod())
 
     def surfaces(self, known: float) -> list[float]:
-        """Return the distances at which the box has most measurements, other than a known one."""
+        """Return the distances of the dominant surfaces in the box, other than a known one."""
         left = np.sort(self._distance[self._inside & self._standing])
         least = max(PRESENT * np.count_nonzero(self._inside), 2)
         found = [known]
@@ -145,12 +147,12 @@ class _Scene:
         return found[1:]
 
     def breadth(self, near: float) -> float:
-        """Return the share of the box between the background on both sides, at half its height."""
+        """Return the fraction of the box width that the object covers at half height."""
         row = self._inside
         if self._height is not None:
             off_centre = np.abs(self._down - 0.5)
             row = row & (off_centre <= off_centre[row].min(initial=1.0) + ROW)
-        # A nearer object may hide a part of it.
+        # A nearer object may hide part of the detected one.
         itself = self._standing & (self._distance < near + _gap(near) + self._half_width * near)
         across, background = self._across[row & itself], self._across[row & ~itself]
         if across.size < ROW_SAMPLES_MIN:
@@ -162,12 +164,12 @@ class _Scene:
         return float(right - left)
 
     def hidden(self, near: float) -> Flags:
-        """Return the edges outside of which there is something nearer than a distance."""
+        """Return the edges that have something closer than `near` just outside them."""
         nearer = self._off_support(near) & (self._distance < near - _gap(near))
         return np.asarray(self._edges & _present(self._outer, nearer, HIDING))
 
     def _off_support(self, near: float) -> Flags:
-        """Return the measurements off the floor, and off the table on which an object may stand."""
+        """Return the measurements that are not on the floor or on the object's support."""
         itself = self._inside & (np.abs(self._distance - near) < _gap(near))
         if self._height is None or not itself.any():
             return self._standing
@@ -176,12 +178,12 @@ class _Scene:
 
 
 def _present(bands: Flags, surface: Flags, share: float = PRESENT) -> Flags:
-    """Return in which bands a surface has more than a share of the measurements."""
+    """Return the bands in which a surface exceeds a fraction of the measurements."""
     return np.asarray((bands & surface).sum(axis=1) > share * bands.sum(axis=1))
 
 
 def _lowest(heights: Floats) -> float:
-    """Return the lowest height, apart from 2 % of outliers."""
+    """Return the lowest height, ignoring 2 % of outliers."""
     outliers = heights.size // 50
     return float(np.partition(heights, outliers)[outliers])
 

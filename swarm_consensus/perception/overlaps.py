@@ -1,8 +1,8 @@
 """
-Which things of a picture hide parts of others.
+Occlusion between the objects detected in one image.
 
-Things that stand on one floor are the nearer the lower their feet are in the picture. So they are
-measured in this order, and what belongs to a nearer one is not taken for one behind it.
+On a common floor, an object is nearer the lower its base is in the image. Objects are measured in
+this order, so that a nearer object's measurements are not attributed to one behind it.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from swarm_consensus.perception.surfaces import Surface
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
 
-# Intersection over union from which two boxes show one thing, under two labels.
+# Minimum intersection over union at which two boxes show one object with two labels.
 SAME_THING = 0.5
-# What is so far within the box of another may be a cup on a table or in a hand, and not behind it.
+# A box that is this far inside another may be a cup on a table or in a hand, rather than behind it.
 CONTAINED = 0.8
-# So near to the box of a nearer thing an edge is where that begins, and not where the thing ends.
+# An edge this close to a nearer object's box is an occlusion boundary, not the object's real end.
 BESIDE_PX = 3.0
 
 
 class Overlaps:
     """
-    The boxes of one picture, x_min, y_min, x_max, y_max, shape (n, 4).
+    Overlaps among one image's boxes: x_min, y_min, x_max, y_max, shape (n, 4).
 
-    :ivar hidden: which edges a nearer thing hides, shape (n, 4).
+    :ivar hidden: which edges a nearer object hides, shape (n, 4).
     """
 
     def __init__(self, boxes: Floats) -> None:
@@ -52,22 +52,22 @@ class Overlaps:
         self.hidden: Flags = (inside.all(axis=3) & self._nearer[:, None]).any(axis=2)
 
     def nearer(self, number: int) -> list[int]:
-        """Return the numbers of things that stand before one, or may do so."""
+        """Return the indices of the objects that may be in front of a given one."""
         found: list[int] = np.flatnonzero(self._nearer[number]).tolist()
         return found
 
     def is_within(self, number: int, other: int) -> bool:
-        """Return whether a box is in that of another."""
+        """Return whether a box lies within another."""
         return bool(self._within[number, other])
 
 
 class Distances:
     """
-    How far the things of a picture are.
+    Distances of the objects in one image.
 
-    :param focal: focal length across, in pixels.
-    :param read: returns the distance of the thing in a box that stands behind some others; raises
-        PerceptionError.
+    :param focal: horizontal focal length, in pixels.
+    :param read: returns the distance of the object in a box, given the surfaces in front of it;
+        raises PerceptionError.
     """
 
     def __init__(
@@ -81,9 +81,9 @@ class Distances:
 
     def of(self, number: int) -> float:
         """
-        Return the distance of one.
+        Return the distance of one object.
 
-        :raises PerceptionError: it cannot be measured.
+        :raises PerceptionError: the distance cannot be measured.
         """
         if number not in self._found:
             try:
@@ -110,7 +110,7 @@ class Distances:
         return self._read(box, before)
 
     def _surface(self, number: int) -> Surface:
-        """Return the side of a thing that is seen: as deep as half of its width."""
+        """Return an object's visible surface, assumed half as deep as it is wide."""
         distance, box = self.of(number), self._boxes[number]
         deep = distance * float(box[2] - box[0]) / self._focal / 2.0
         return Surface(box, distance, distance + deep)

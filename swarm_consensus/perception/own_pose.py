@@ -1,4 +1,4 @@
-"""How sure a robot is of its own pose, and what that means for the places of things."""
+"""Uncertainty of the robot's own pose, and its effect on object positions."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from swarm_consensus.perception.errors import PerceptionError
 
 Floats = NDArray[np.float64]
 
-# Drivers give larger variances to axes that they do not measure, as the height on a floor.
+# Drivers report larger variances for unmeasured axes, such as a ground robot's height.
 MEASURED_MAX = 1e3
-# Of the largest number in a covariance: rounding, in drivers that compute in single precision.
+# Rounding tolerance relative to the largest covariance entry, for single-precision drivers.
 TOLERANCE = 1e-3
 # Axes x, y and heading.
 PLANAR = [0, 1, 5]
@@ -19,10 +19,10 @@ PLANAR = [0, 1, 5]
 
 class OwnPose:
     """
-    The covariance of the pose of a robot: x, y, z, and the rotations about these axes.
+    Covariance of a robot's pose: x, y, z and the rotations about these axes.
 
-    :param deviation: of its position along x and y in m, while nobody gives a covariance.
-    :param turn: of its heading, in rad.
+    :param deviation: standard deviation of x and y in m, used until a covariance is given.
+    :param turn: default standard deviation of the heading, in rad.
     """
 
     def __init__(self, deviation: float, turn: float) -> None:
@@ -32,18 +32,18 @@ class OwnPose:
 
     def give(self, frame: str, covariance: Floats) -> None:
         """
-        Take the covariance of a geometry_msgs/PoseWithCovariance.
+        Set the covariance from a geometry_msgs/PoseWithCovariance.
 
-        :param frame: of its header.
+        :param frame: frame in the message header.
         :param covariance: shape (6, 6); an axis that is 0 or not measured keeps its assumed value.
-        :raises PerceptionError: it is none.
+        :raises PerceptionError: the covariance is invalid.
         """
         known = np.diagonal(covariance) <= MEASURED_MAX
         if known[PLANAR].any():
-            # A huge variance of x or y is then no placeholder: the robot is lost.
+            # If any planar axis is measured, a huge x or y variance is real: the robot is lost.
             known[:2] = True
         usable = np.where(np.outer(known, known), covariance, 0.0)
-        # Written so that nan fails it.
+        # The check is written so that NaN fails it.
         limit = TOLERANCE * float(np.abs(usable).max())
         if not (
             np.isfinite(covariance).all()
@@ -58,7 +58,7 @@ class OwnPose:
         self._given = usable + self._assumed * missing
 
     def is_given(self, frame: str) -> bool:
-        """Return whether the covariance in a frame is known, and not assumed."""
+        """Return whether the covariance in a frame was reported rather than assumed."""
         return bool(frame) and frame == self._frame
 
     def covariance(self, frame: str) -> Floats:
@@ -68,14 +68,14 @@ class OwnPose:
 
 def spread(positions: Floats, pivot: Floats, covariance: Floats) -> Floats:
     """
-    Return what an uncertain pose adds to the covariances of places, shape (n, 3, 3).
+    Return the covariance that pose uncertainty adds to positions, shape (n, 3, 3).
 
-    :param positions: of things, shape (n, 3).
-    :param pivot: where the robot is.
-    :param covariance: of its pose, shape (6, 6), in the frame of the places.
+    :param positions: object positions, shape (n, 3).
+    :param pivot: position of the robot.
+    :param covariance: pose covariance, shape (6, 6), in the frame of the positions.
     """
     x, y, z = (positions - pivot).T
-    # A small turn moves a place by its cross product with the way there.
+    # A small rotation moves a point by its cross product with the offset from the pivot.
     moved = np.zeros((len(positions), 3, 6))
     moved[:, [0, 1, 2], [0, 1, 2]] = 1.0
     moved[:, 0, 4], moved[:, 0, 5] = z, -y

@@ -1,9 +1,9 @@
 """
-From boxes in a picture to places with a covariance, in one of five ways.
+Five methods for converting image boxes to 3D positions with a covariance.
 
-Each way is a relation that gives the distance of a thing. What is uncertain in it is varied by one
-standard deviation each way, and how far the place moves makes the covariance. So every way takes
-its errors through the same geometry as its places.
+Each method is a relation that gives an object's distance. Each uncertain input is varied by one
+standard deviation in both directions, and the resulting displacements form the covariance. Errors
+thus pass through the same geometry as the positions.
 """
 
 from __future__ import annotations
@@ -32,35 +32,35 @@ from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 
-# What a thing's thickness is in widths, and how much things differ in it.
+# Ratio of an object's thickness to its width, and its standard deviation.
 THICKNESS, THICKNESS_NOISE = 0.95, 0.3
-# Detectors miss the edges of large boxes by more pixels: a share of the side.
+# Edge error as a fraction of the box side; larger boxes are off by more pixels.
 EDGE_SHARE = 0.02
-# So near to the edge of the picture a thing may go on beyond it; and by how much, in sides.
+# An object this close to the image border may extend beyond it, by this fraction of its side.
 BORDER_PX, CUT_SHARE = 1.5, 0.4
 # A box at the border is only a strip of its object if it covers less than this share of the image.
 STRIP_SHARE = 0.2
-# Larger errors are no ellipsoid any more: near the horizon a place reaches to infinity.
+# Larger relative errors are no longer ellipsoidal: near the horizon the distance goes to infinity.
 DISTANCE_ERROR_MAX = 0.3
-# Of any place: no calibration is better.
+# Minimum position uncertainty; no calibration is more accurate.
 FLOOR_M = 0.005
 # Tolerance for the aspect ratio of a depth image: drivers round sizes to a multiple of 4 or 8.
 ASPECT_SHARE = 0.02
-# An edge of a box is within so many standard deviations of the edge of its object.
+# A box edge lies within this many standard deviations of the object's edge.
 EDGE_DEVIATIONS = 2.5
 
 
 @value
 class Noise:
     """
-    Standard deviations of what goes into a place.
+    Standard deviations of the inputs to a position estimate.
 
-    :param box_px: of each edge of a box, pixels.
-    :param depth: of a depth picture at 1 m, m; it grows with the square of the distance.
-    :param range_m: of a lidar.
-    :param ground_m: of the height of the camera above the ground.
-    :param camera_turn: of the direction in which the camera looks, about each axis, rad.
-    :param size: of the height of things with the same label, as a share.
+    :param box_px: error of each box edge, in pixels.
+    :param depth: depth image error at 1 m, in m; it grows with the square of the distance.
+    :param range_m: lidar range error.
+    :param ground_m: error of the camera height above the ground.
+    :param camera_turn: camera orientation error about each axis, in rad.
+    :param size: relative height variation among objects with the same label.
     """
 
     box_px: float = 2.0
@@ -74,11 +74,11 @@ class Noise:
 @value
 class Place:
     """
-    Where a thing is, in the frame of the view.
+    Position and size of an object, in the frame of the view.
 
-    :param position: of its middle, shape (3,).
+    :param position: centre of the object, shape (3,).
     :param covariance: shape (3, 3), m2.
-    :param size: along x, y and z.
+    :param size: extent along x, y and z.
     """
 
     position: Floats
@@ -86,16 +86,17 @@ class Place:
     size: Floats
 
 
-# Of each box: where it is, or why that is not known.
+# Result for one box: its position, or the reason why it is unknown.
 Answer = Place | PerceptionError
 
 
 @value
 class Measure:
     """
-    What a way knows of the thing in a box.
+    One method's measurement of the object in a box.
 
-    :param thickness: how far it reaches towards the camera where it was measured, in widths.
+    :param thickness: how far the object extends towards the camera where it was measured, in
+        widths.
     :param hidden: edges of the box at which the measurements show a nearer object, shape (4,).
     """
 
@@ -105,9 +106,9 @@ class Measure:
     hidden: Flags = field(default_factory=lambda: np.zeros(4, np.bool_))
 
 
-# From measured values and what is seen to distances along `ahead`.
+# Maps a sighting and measured values to distances along `ahead`.
 Relation = Callable[[Sighting, Floats], Floats]
-# From the number of a box and the box to the near side of its object.
+# Maps a box index and the box to the near side of its object.
 Read = Callable[[int, Floats], Reading]
 
 
@@ -115,9 +116,10 @@ def from_depth(
     view: CameraView, boxes: Floats, picture: DepthPicture, noise: Noise
 ) -> list[Answer]:
     """
-    Locate things by a depth image that shows the view of the camera, at any resolution.
+    Locate objects using a depth image of the camera's view, at any resolution.
 
-    :raises PerceptionError: it has another aspect ratio, so it shows another view.
+    :raises PerceptionError: the depth image has a different aspect ratio, and thus a different
+        view.
     """
     camera = view.camera
     height, width = picture.items.shape
@@ -150,7 +152,7 @@ def from_depth(
 
 
 def from_cloud(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:
-    """Locate things by a point cloud: `points` in the frame of the view, shape (n, 3)."""
+    """Locate objects using a point cloud; `points` is (n, 3) in the frame of the view."""
     camera, to_camera = view.camera, view.pose.inverse()
     ahead = points @ to_camera.rotation[2] + to_camera.translation[2] > 0
     points = thinned(points[ahead])
@@ -162,7 +164,7 @@ def from_cloud(view: CameraView, boxes: Floats, points: Floats, noise: Noise) ->
         boxes, camera.focal[0], lambda box, before: depth_in_cloud(samples, box, before)
     )
     read = _lidar_reader(view, samples, distances, noise)
-    # A cloud does not say whether it comes from a depth camera or a lidar, so both errors count.
+    # A cloud may come from a depth camera or a lidar, so include both errors.
     return _from_depths(view, boxes, read, noise, noise.range_m)
 
 
@@ -182,11 +184,11 @@ def _from_depths(
     view: CameraView, boxes: Floats, read: Read, noise: Noise, range_m: float = 0.0
 ) -> list[Answer]:
     """
-    Locate things by distances along the optical axis.
+    Locate objects from distances along the optical axis.
 
     :param range_m: the part of the standard deviation that does not grow with the distance.
     """
-    # Depth is along the optical axis, and a thing may be aside of it.
+    # Depth is measured along the optical axis, but an object may be off-axis.
     along = view.camera.rays((boxes[:, :2] + boxes[:, 2:]) / 2 - 0.5)[:, 2].tolist()
 
     def measure(number: int, box: Floats) -> Measure:
@@ -217,7 +219,7 @@ def _slopes(view: CameraView, boxes: Floats) -> Floats:
 
 
 def from_scan(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:
-    """Locate things by what a scan met: `points` in the frame of the view, shape (n, 3)."""
+    """Locate objects using scan returns; `points` is (n, 3) in the frame of the view."""
     pixels = view.camera.pixels(view.pose.inverse().apply(points)) + 0.5
     level = np.hypot(*(points - view.pose.translation)[:, :2].T)
     distances = Distances(
@@ -242,9 +244,9 @@ def from_ground(
     view: CameraView, boxes: Floats, ground_z: float, noise: Noise, rounded: Collection[int] = ()
 ) -> list[Answer]:
     """
-    Locate things that stand on the plane z = `ground_z` of the view.
+    Locate objects that stand on the plane z = `ground_z` of the view.
 
-    :param rounded: numbers of things that touch it under their middle only, as balls do.
+    :param rounded: indices of objects that touch the plane only below their centre, like balls.
     """
     height = float(view.pose.translation[2]) - ground_z
 
@@ -267,7 +269,7 @@ def from_ground(
 
     def distance(seen: Sighting, above: Floats) -> Floats:
         drop = np.where(seen.low < 0, -seen.low, np.nan)
-        # Seen from above, it is the far side that lies on the ground.
+        # Seen from above, the far side is the one on the ground.
         near = np.where(seen.steep, -seen.near, seen.near)
         return np.asarray(above / np.where(seen.steep, 1.0, drop) / (1 - near))
 
@@ -277,7 +279,7 @@ def from_ground(
 def from_size(
     view: CameraView, boxes: Floats, heights: Sequence[float], noise: Noise
 ) -> list[Answer]:
-    """Locate things by how tall they are, m; nan: not known."""
+    """Locate objects from their known heights in m; NaN means unknown."""
     hidden = Overlaps(boxes).hidden
 
     def measure(number: int, box: Floats) -> Measure:
@@ -323,7 +325,7 @@ def _locate(
 
 def _check_box(view: CameraView, box: Floats) -> None:
     x_min, y_min, x_max, y_max = box
-    # Written so that nan fails it.
+    # The check is written so that NaN fails it.
     if not (0 <= x_min < x_max <= view.camera.width and 0 <= y_min < y_max <= view.camera.height):
         raise PerceptionError(
             'bad_box',
@@ -360,10 +362,10 @@ def _vary(
     noise: Noise,
 ) -> list[Answer]:
     """
-    Locate boxes, and again with each of their errors.
+    Locate boxes, then repeat with each error applied to estimate the covariance.
 
-    :param hidden: edges of the boxes where something nearer begins, shape (n, 4).
-    :param measured: of each box.
+    :param hidden: box edges hidden by a nearer object, shape (n, 4).
+    :param measured: measurement of each box.
     """
     sides = np.tile(boxes[:, 2:] - boxes[:, :2], 2)
     edges = np.hypot(noise.box_px, EDGE_SHARE * sides)

@@ -1,4 +1,4 @@
-"""Rigid transforms: where one frame is in another."""
+"""Rigid transforms between frames."""
 
 from __future__ import annotations
 
@@ -13,32 +13,32 @@ Floats = NDArray[np.float64]
 # x, y, z, w, as in geometry_msgs/Quaternion.
 Quaternion = tuple[float, float, float, float]
 
-# Closer quaternions are interpolated on a line: the sine of the angle says nothing any more.
+# Closer quaternions are interpolated linearly, because the sine of the angle is too small.
 SAME_COSINE = 1.0 - 1e-9
 
 
 @value
 class Transform:
     """
-    Takes points of one frame into another.
+    Transform of points from a source frame to a target frame.
 
     :param rotation: shape (3, 3).
-    :param translation: shape (3,), where the origin of the one frame is in the other.
+    :param translation: origin of the source frame in the target frame, shape (3,).
     """
 
     rotation: Floats
     translation: Floats
 
     def apply(self, points: Floats) -> Floats:
-        """Return points, shape (3,) or (n, 3), in the other frame."""
+        """Transform points of shape (3,) or (n, 3) to the target frame."""
         return np.asarray(points @ self.rotation.T + self.translation)
 
     def after(self, first: Transform) -> Transform:
-        """Return one transform that does `first`, then this one."""
+        """Return the transform that applies `first`, then this one."""
         return Transform(self.rotation @ first.rotation, self.apply(first.translation))
 
     def inverse(self) -> Transform:
-        """Return the way back."""
+        """Return the inverse transform."""
         return Transform(self.rotation.T, -self.translation @ self.rotation)
 
 
@@ -58,19 +58,20 @@ def matrix(quaternion: Quaternion) -> Floats:
 
 
 def matrices(quaternions: Floats) -> Floats:
-    """Return rotation matrices, (n, 3, 3), of quaternions, (n, 4); no turn where one is none."""
+    """Convert quaternions (n, 4) to matrices (n, 3, 3); invalid ones give the identity."""
     length = np.linalg.norm(quaternions, axis=1, keepdims=True)
     with np.errstate(invalid='ignore', divide='ignore'):
         unit = np.where(np.abs(length - 1.0) < 0.1, quaternions / length, (0.0, 0.0, 0.0, 1.0))
     x, y, z, w = unit.T
-    # It does with arrays as with numbers.
+    # `matrix` works on arrays as well as on scalars.
     return matrix((x, y, z, w)).transpose(2, 0, 1)
 
 
 def quaternion(rotation: Floats) -> Quaternion:
     """Return the unit quaternion of a rotation matrix."""
     (a, b, c), (d, e, f), (g, h, i) = rotation.tolist()
-    # Each row has the products of one of x, y, z, w with all of them; the longest is the safest.
+    # Each row is the quaternion scaled by one of its components; the longest row is the most
+    # stable.
     products = np.array(
         [
             [1 + a - e - i, b + d, c + g, h - f],
@@ -85,7 +86,7 @@ def quaternion(rotation: Floats) -> Quaternion:
 
 
 def slerp(one: Quaternion, two: Quaternion, ratio: float) -> Quaternion:
-    """Turn evenly and the short way from one unit quaternion (`ratio` 0) to another (1)."""
+    """Interpolate between unit quaternions along the shortest arc; `ratio` is 0 to 1."""
     cosine = sum(a * b for a, b in zip(one, two, strict=True))
     # A quaternion and its negative are the same rotation.
     sign = 1.0 if cosine >= 0 else -1.0

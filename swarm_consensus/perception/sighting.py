@@ -1,10 +1,10 @@
 """
-What a box in a picture says of the thing in it, once its distance is known.
+Geometry of an object, derived from its image box and its distance.
 
-A detector frames the near side of a thing, but a map needs its middle, or robots on two sides of it
-would see two things. So a thing is taken for an upright block that is about as thick as it is wide,
-and the edges of the box for the corners of that block that stick out. Seen from steeply above or
-below, the same holds with `ahead` pointing down or up.
+A detector frames the near side of an object, but a map needs its centre, or robots on opposite
+sides would see two objects. An object is therefore modelled as an upright block about as thick as
+it is wide, whose outermost corners define the box edges. For steep views from above or below, the
+same holds with `ahead` pointing down or up.
 
 All arrays have one row for each variation of each box; the first variation is the box itself.
 """
@@ -22,16 +22,16 @@ Floats = NDArray[np.float64]
 
 # Beyond 45 degrees up or down, `ahead` is vertical.
 STEEP = 0.5**0.5
-# Of its distance, how much of a thing may be in front of its middle.
+# Maximum extent of an object in front of its centre, as a fraction of its distance.
 NEAR_SHARE_MAX = 0.8
 
 
 @value
 class CameraView:
     """
-    A camera at the time of a picture.
+    A camera and its pose at the time of an image.
 
-    :param pose: takes points of its optical frame into one with z up.
+    :param pose: transform from the optical frame to a frame with z up.
     """
 
     camera: Camera
@@ -40,16 +40,17 @@ class CameraView:
 
 class Sighting:
     """
-    The directions in which things are seen from the camera.
+    The directions from the camera to the detected objects.
 
-    :param boxes: x_min, y_min, x_max, y_max, shape (n, 4); the first pixel reaches from 0 to 1.
-    :param thickness: of the things, in widths, shape (n,).
+    :param boxes: x_min, y_min, x_max, y_max, shape (n, 4); the first pixel spans 0 to 1.
+    :param thickness: object thickness in widths, shape (n,).
     :param turns: small rotations of the camera about the axes of the view, shape (n, 3), rad.
-    :param variations: rows of each box.
+    :param variations: number of rows per box.
 
-    `near` is how far its near side is from its middle, as a share of the distance of the middle.
-    `low` and `high` are the slopes of the lines of sight past its lower and upper end, along `up`.
-    `middle` is the direction of the middle of the box itself, in all of its rows.
+    `near` is the distance from an object's near side to its centre, as a fraction of the centre's
+    distance. `low` and `high` are the slopes, along `up`, of the lines of sight to its lower and
+    upper end. `middle` is the direction to the centre of the unvaried box, repeated in all its
+    rows.
     """
 
     def __init__(
@@ -65,7 +66,7 @@ class Sighting:
         self.middle = np.repeat(rays[0, ::variations], variations, axis=0)
         self.steep = np.abs(self.middle[:, 2]) > STEEP
         level = rays[0] * (1.0, 1.0, 0.0)
-        # Straight down, any direction is level.
+        # When looking straight down, pick an arbitrary horizontal direction.
         level[:, 0] += np.hypot(level[:, 0], level[:, 1]) < 1e-9
         level /= np.linalg.norm(level, axis=1, keepdims=True)
         vertical = np.zeros_like(level)
@@ -82,25 +83,26 @@ class Sighting:
             self.low, self.high = np.minimum(top, foot), np.maximum(top, foot)
             self._shift = (left + right) / 2
             wide = np.abs(left - right) / 2
-            # Between a round thing and one with a flat front, of which more is seen from nearby.
+            # A compromise between a round object and a flat-fronted one, which looks wider up
+            # close.
             self._width = wide / (1 + wide / 2)
         self.near = np.minimum(thickness * self._width, NEAR_SHARE_MAX)
 
     def reach(self) -> tuple[Floats, Floats]:
-        """Return where its lower and upper end are along `up`, as shares of its distance."""
+        """Return the objects' lower and upper ends along `up`, as fractions of distance."""
         low = self.low * (1 + np.sign(self.low) * self.near)
         high = self.high * (1 - np.sign(self.high) * self.near)
         return low, high
 
     def centre(self, distance: Floats) -> Floats:
-        """Return the middles of things, shape (n, 3), from their distances along `ahead`."""
+        """Return the object centres, shape (n, 3), from their distances along `ahead`."""
         low, high = self.reach()
         direction = self.ahead + self._aside * self._shift[:, None]
         direction = direction + self.up * ((low + high) / 2)[:, None]
         return np.asarray(self.origin + direction * distance[:, None])
 
     def size(self, distance: Floats) -> Floats:
-        """Return width, width again for what is not seen of it, and height, shape (n, 3)."""
+        """Return width, depth (assumed equal to the width) and height, shape (n, 3)."""
         low, high = self.reach()
         width = 2 * self._width * distance
         height = np.where(self.steep, width, (high - low) * distance)

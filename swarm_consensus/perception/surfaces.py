@@ -1,9 +1,8 @@
 """
-How far the near side of a thing is, from a depth picture, a lidar scan or a point cloud.
+Distance to an object's near side, from a depth image, lidar scan or point cloud.
 
-A box holds more than its thing: what is behind it, and now and then something in front. So the
-measurements in the box are parted where there is a gap, and the nearest part that is more than a
-sliver is the thing.
+A box also contains background, and sometimes foreground. The measurements in the box are therefore
+split at gaps, and the nearest cluster of significant size is the object.
 """
 
 from __future__ import annotations
@@ -22,33 +21,33 @@ from swarm_consensus.protocols.values import value
 Floats = NDArray[np.float64]
 Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 
-# Share of the box, from its middle, in which the near side of the thing is looked for.
+# Central fraction of the box in which the object's near side is searched.
 INNER_SHARE = 0.5
 INNER_RAYS_MIN = 4
-# Measurements looked at in a box, each way.
+# Number of samples per axis in a box.
 SAMPLES = 24
-# The same for a box with its surroundings, where thin parts count too.
+# Samples per axis for a box and its surroundings, where thin parts also matter.
 SAMPLES_AROUND = 48
-# Two surfaces are parted by a gap of so much, and so much for each metre of distance.
+# Minimum gap between two surfaces: a constant plus a fraction of the distance.
 GAP_M, GAP_SHARE = 0.05, 0.05
-# Less than this share of the measurements is a cable or a twig in front.
+# A smaller fraction of the measurements is treated as a cable or twig in the foreground.
 SLIVER = 0.25
-# Of the pixels in a box: the rest may be out of range, or too bright.
+# Minimum fraction of valid pixels in a box; the rest may be out of range or too bright.
 MEASURED_MIN = 0.05
-# Detectors draw the box of a thing too small by so much.
+# Detector boxes may be too small by this many pixels.
 MARGIN_PX = 3.0
 
-# encoding -> item type and metres a unit (REP-118).
+# Item type and metres per unit, by encoding (REP-118).
 DEPTH_ENCODINGS = {'16UC1': ('u2', 1e-3), 'mono16': ('u2', 1e-3), '32FC1': ('f4', 1.0)}
 
 
 @value
 class DepthPicture:
     """
-    Distances along the optical axis, as they lie in memory.
+    A depth image: raw distances along the optical axis.
 
-    :param items: shape (height, width); 0 and nan: nothing measured.
-    :param unit: metres.
+    :param items: shape (height, width); 0 and NaN mean no measurement.
+    :param unit: metres per unit.
     """
 
     items: NDArray[Any]
@@ -58,10 +57,10 @@ class DepthPicture:
 @value
 class Surface:
     """
-    The side of a thing that the camera sees.
+    The side of an object that faces the camera.
 
-    :param box: around it in the picture.
-    :param near: its distance, m; `far` that of its edges.
+    :param box: its bounding box in the image.
+    :param near: its distance in m; `far` is the distance of its edges.
     """
 
     box: Floats
@@ -83,7 +82,7 @@ class Samples:
     height: Floats | None = None
 
     def within(self, box: Floats) -> Samples:
-        """Return those in a box."""
+        """Return the samples inside a box."""
         which = np.flatnonzero(_within(self.x, self.y, box))
         height = None if self.height is None else self.height[which]
         return Samples(self.x[which], self.y[which], self.distance[which], height)
@@ -93,9 +92,9 @@ def view_depth(
     data: Buffer, *, encoding: str, height: int, width: int, step: int, is_bigendian: bool
 ) -> DepthPicture:
     """
-    Describe a sensor_msgs/Image, without a copy.
+    Return a zero-copy view of a depth sensor_msgs/Image.
 
-    :raises PerceptionError: it is no depth picture, or its numbers do not fit each other.
+    :raises PerceptionError: it is not a depth image, or its sizes are inconsistent.
     """
     if encoding not in DEPTH_ENCODINGS:
         raise PerceptionError(
@@ -120,13 +119,13 @@ def view_depth(
 
 def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ()) -> float:
     """
-    Return the distance along the optical axis of the thing in a box, m.
+    Return the distance in m along the optical axis to the object in a box.
 
-    :param before: things that stand before it.
-    :raises PerceptionError: nothing is measured there.
+    :param before: surfaces of the objects in front of it.
+    :raises PerceptionError: the box contains no usable measurement.
     """
     height, width = picture.items.shape
-    # In its middle; all over the box where something else is there.
+    # Try the centre first, then the whole box if the centre is occluded or empty.
     for share in (INNER_SHARE, 1.0):
         x, y = _inner(box[0], box[2], width, share), _inner(box[1], box[3], height, share)
         found = picture.items[y, x].astype(np.float64) * picture.unit
@@ -141,7 +140,7 @@ def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ())
 
 
 def samples_in(picture: DepthPicture, box: Floats) -> Samples:
-    """Return the measurements on a grid over a box, which may reach beyond the picture."""
+    """Return the measurements on a grid over a box, which may extend beyond the image."""
     height, width = picture.items.shape
     x = _inner(max(box[0], 0), box[2], width, 1.0, SAMPLES_AROUND)
     y = _inner(max(box[1], 0), box[3], height, 1.0, SAMPLES_AROUND)
@@ -152,7 +151,7 @@ def samples_in(picture: DepthPicture, box: Floats) -> Samples:
 
 
 def depth_in_cloud(samples: Samples, box: Floats, before: Sequence[Surface] = ()) -> float:
-    """Return what `depth_in` does, from the points of a cloud."""
+    """Return the distance as `depth_in` does, but from a point cloud."""
     margin = np.tile(box[2:] - box[:2], 2) * (1, 1, -1, -1) * (1 - INNER_SHARE) / 2
     for part, least in ((box + margin, INNER_RAYS_MIN), (box, 1)):
         found = samples.within(part)
@@ -168,15 +167,15 @@ def points_of_scan(
     ranges: Floats, angle_min: float, angle_increment: float, range_min: float, range_max: float
 ) -> Floats:
     """
-    Return what a sensor_msgs/LaserScan met, in its own frame, shape (n, 3).
+    Return the points of a sensor_msgs/LaserScan in its own frame, shape (n, 3).
 
-    :raises PerceptionError: its angles or limits are none.
+    :raises PerceptionError: the scan's angles or limits are invalid.
     """
     if not (np.isfinite([angle_min, angle_increment]).all() and angle_increment):
         raise PerceptionError(
             'bad_scan', f'a scan from angle {angle_min} on, in steps of {angle_increment}'
         )
-    # A driver that does not say its range_max sends 0.
+    # A driver that does not set range_max sends 0.
     limit = range_max if range_max > range_min else np.inf
     met = np.isfinite(ranges) & (ranges >= max(range_min, 0.0)) & (ranges <= limit) & (ranges > 0)
     angles = angle_min + angle_increment * np.flatnonzero(met)
@@ -190,12 +189,12 @@ def distance_in_scan(
     pixels: Floats, level: Floats, box: Floats, before: Sequence[Surface] = ()
 ) -> float:
     """
-    Return the level distance from the camera at which a scan met the thing in a box, m.
+    Return the horizontal distance in m from the camera to the scanned object in a box.
 
-    :param pixels: where the camera sees what the scan met, shape (n, 2); nan: not at all.
-    :param level: its level distance from the camera, shape (n,).
-    :param before: things that stand before it.
-    :raises PerceptionError: no ray met the thing.
+    :param pixels: image coordinates of the scan points, shape (n, 2); NaN if not visible.
+    :param level: their horizontal distances from the camera, shape (n,).
+    :param before: surfaces of the objects in front of it.
+    :raises PerceptionError: no ray hit the object.
     """
     x, y = pixels.T
     inside = _within(x, y, box)
@@ -205,7 +204,7 @@ def distance_in_scan(
         raise PerceptionError('hidden', 'a nearer thing hides this one')
     margin = (box[2] - box[0]) * (1 - INNER_SHARE) / 2
     inner = inside & (x > box[0] + margin) & (x < box[2] - margin)
-    # A narrow thing is met by a ray or two, and not always in its middle.
+    # Only one or two rays hit a narrow object, and not always in its centre.
     inside = inner if np.count_nonzero(inner) >= INNER_RAYS_MIN else inside
     if not inside.any():
         raise PerceptionError(
@@ -215,7 +214,7 @@ def distance_in_scan(
 
 
 def nearest_surface(distances: Floats) -> float:
-    """Return the median of the nearest part of some distances that is no sliver."""
+    """Return the median of the nearest significant cluster of distances."""
     ordered = np.sort(distances)
     gaps = np.flatnonzero(np.diff(ordered) > GAP_M + GAP_SHARE * ordered[:-1]) + 1
     ends = [0, *gaps.tolist(), ordered.size]
@@ -229,7 +228,7 @@ def _within(x: Floats, y: Floats, box: Floats) -> NDArray[np.bool_]:
 
 
 def _left(x: Floats, y: Floats, distances: Floats, before: Sequence[Surface]) -> NDArray[np.bool_]:
-    """Return which measurements at some pixels are none of the things that stand before."""
+    """Return which measurements do not belong to any of the objects in front."""
     left = np.ones(distances.shape, np.bool_)
     for each in before:
         gap = GAP_M + GAP_SHARE * each.near

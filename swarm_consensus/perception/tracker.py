@@ -1,14 +1,14 @@
 """
-What is seen again is the same thing: it moves, is hidden, comes back.
+Multi-object tracker that handles motion, occlusion and reappearance.
 
-At each look, detections are assigned to known things so that the whole is most likely, or to none.
-What a detection is worth for a thing is the ratio of the two explanations: this thing was seen, or
-it was missed and the detection is false or of a thing not known yet.
+In each observation, detections are assigned to known objects, or left unassigned, to maximize the
+total likelihood. A pair's value is the ratio of two explanations: the object was detected, or it
+was missed and the detection is false or a new object.
 
 The persistence of a track is the probability that something keeps causing its detections (Musicki,
 Evans and Stankovic, "Integrated probabilistic data association", 1994). It rises with each
-detection, and falls when the track is in view and not detected. Looks that follow closely upon
-each other count as one over the time in which errors last.
+detection, and falls when the track is in view but not detected. Observations within the error
+correlation time count as one.
 
 A shadow that the detector mistakes for an object persists, too. So persistence only limits the
 probability of existence, which comes from scores and viewpoints, as the label does (evidence.py).
@@ -45,31 +45,32 @@ from swarm_consensus.perception.motion import (
 )
 
 SECOND = 1_000_000_000
-# A thing that is as good as sure can still vanish, and one that is nearly given up come back.
+# Clamp the log-odds, so that a near-certain track can still vanish and a nearly dropped one can
+# recover.
 LOG_ODDS_MAX = 7.0
-# Where a thing may be: as many points as have its mean and covariance.
+# Cubature points, which reproduce the mean and covariance of a position.
 CUBATURE = np.concatenate((np.eye(3), -np.eye(3)))
-# So many of them out of view or hidden leave a thing without blame for not being seen.
+# A miss is not penalized if this many cubature points are out of view or hidden.
 EXCUSED_MIN = 2
-# Share of a new detection in the size of a thing: boxes breathe, and the sides of things differ.
+# Weight of a new detection in an object's size; boxes jitter, and an object's sides differ.
 SIZE_SHARE = 0.2
 
 
 @dataclass(frozen=True, slots=True)
 class TrackerSettings:
     """
-    What is known of sensor and surroundings.
+    Settings of the tracker.
 
-    :param motion: how things move, and how long errors last.
-    :param detection_probability: that a thing in view is detected.
-    :param false_density: false detections per cubic metre and look.
-    :param new_density: things not known yet, likewise.
-    :param label_error: how often the label of a detection is wrong.
-    :param existence_min: a track ends below this persistence.
-    :param deviation_max: and where its place is known no better than this, in m.
-    :param tracks_max: how many things are remembered.
-    :param late_max_s: how old a detection may be; a large model on a small board takes seconds.
-    :param ahead_max_s: how far its stamp may be in the future.
+    :param motion: motion model and error correlation.
+    :param detection_probability: probability that an object in view is detected.
+    :param false_density: false detections per cubic metre and observation.
+    :param new_density: new objects per cubic metre and observation.
+    :param label_error: probability that a detection has the wrong label.
+    :param existence_min: a track is dropped below this persistence.
+    :param deviation_max: a track is dropped if its position uncertainty exceeds this, in m.
+    :param tracks_max: maximum number of tracks.
+    :param late_max_s: maximum age of a detection; a large model on a small board takes seconds.
+    :param ahead_max_s: how far a detection's stamp may be in the future.
     """
 
     motion: Motion = field(default_factory=Motion)
@@ -87,18 +88,19 @@ class TrackerSettings:
 @dataclass(frozen=True, slots=True)
 class Tracks:
     """
-    Things as they are expected at a time, in the order in which they were first seen.
+    Tracks predicted to a given time, in order of first detection.
 
-    :param numbers: one for each thing, never used again by this tracker.
+    :param numbers: track numbers, never reused by this tracker.
     :param states: position and velocity, [things, 6].
-    :param covariances: of these, [things, 6, 6].
-    :param sizes: along each axis in m, [things, 3]; 0: not known.
-    :param moving: probability that it moves, [things].
-    :param existence: probability that there is such a thing, [things].
+    :param covariances: state covariances, [things, 6, 6].
+    :param sizes: size along each axis in m, [things, 3]; 0 if unknown.
+    :param moving: probability that each object is moving, [things].
+    :param existence: probability that each object exists, [things].
     :param first_seen_ns: stamp of the first detection.
-    :param last_seen_ns: stamp of the newest.
-    :param labels: that were ever named.
-    :param log_beliefs: natural-log probability of each label if the thing exists, [things, labels].
+    :param last_seen_ns: stamp of the latest detection.
+    :param labels: all labels seen so far.
+    :param log_beliefs: natural-log probability of each label, given that the object exists,
+        [things, labels].
     """
 
     numbers: NDArray[np.int64]
@@ -115,7 +117,7 @@ class Tracks:
 
 class Tracker:
     """
-    The things that one robot knows of.
+    Tracks the objects that one robot detects.
 
     :ivar problems: detections that could not be used.
     """
@@ -132,7 +134,7 @@ class Tracker:
         self._numbers = np.zeros(0, np.int64)
         self._first_ns = np.zeros(0, np.int64)
         self._last_ns = np.zeros(0, np.int64)
-        # When a sensor last looked where the thing is.
+        # Time at which a sensor last observed each track's position.
         self._looked = np.zeros(0)
         self._log_odds = np.zeros(0)
         self._sizes = np.zeros((0, 3))
@@ -140,7 +142,7 @@ class Tracker:
         self._viewpoints = evidence.Viewpoints()
 
     def forget(self) -> None:
-        """Forget all things, as where the frame is another; their numbers are not used again."""
+        """Drop all tracks, for example after a frame change; their numbers are not reused."""
         self._forget(self._now_ns)
 
     def __len__(self) -> int:
@@ -148,10 +150,11 @@ class Tracker:
 
     def update(self, detections: Detections, now_ns: int) -> PerceptionError | None:
         """
-        Take in what was detected.
+        Update the tracks with a set of detections.
 
-        :param now_ns: by the clock of the stamps. Where it goes back, all things are forgotten.
-        :returns: why some detections were not used; None: all were.
+        :param now_ns: current time, on the clock of the stamps. If it jumps back, all tracks are
+            dropped.
+        :returns: why some detections were not used; None if all were used.
         """
         if not len(self) or now_ns < self._now_ns - SECOND:
             self._forget(now_ns)
@@ -179,7 +182,7 @@ class Tracker:
             )
         return None
 
-    # -- one look ---------------------------------------------------------------------------------
+    # -- one observation ---------------------------------------------------------------------------
 
     def _take(self, detections: Detections, good: Indices) -> None:
         time_s = (detections.stamp_ns - self._origin_ns) / SECOND
@@ -191,7 +194,7 @@ class Tracker:
         seen, by = self._hit(expected, time_s, positions, covariances, likely)
         states, _ = likeliest(self._bodies.take(seen))
         self._viewpoints.add(seen, detections.offsets(states[:, :3]), scores[by])
-        # What may be anywhere is as good as gone.
+        # Mark moving tracks as lost if their position is too uncertain.
         deviation = np.sqrt(np.trace(expected.spread[MOVING], axis1=1, axis2=2) / 3.0)
         lost = (expected.bodies.moving > 0.5) & (deviation > self._settings.deviation_max)
         self._log_odds[lost] = -LOG_ODDS_MAX
@@ -211,7 +214,7 @@ class Tracker:
             self._sizes = np.concatenate((self._sizes, sizes[new]))
 
     def _news(self, things: Indices, time_s: float) -> Floats:
-        """Return which share of a look at some things is more than the last one has shown."""
+        """Return the fraction of an observation that is new information for each track."""
         apart = np.abs(time_s - self._looked[things])
         return np.asarray(1.0 - np.exp(-apart / self._settings.motion.lasting_s))
 
@@ -223,7 +226,7 @@ class Tracker:
         covariances: Floats,
         likely: Floats,
     ) -> tuple[Indices, Indices]:
-        """Correct the things that are seen; returns them, and the detection of each."""
+        """Correct the detected tracks; return them and their detection indices."""
         settings = self._settings
         things, by = _near(expected, positions, covariances)
         distance, log_density = likelihoods(
@@ -235,7 +238,7 @@ class Tracker:
         fits = np.logaddexp(
             np.log1p(-moving) + log_density[REST], np.log(moving) + log_density[MOVING]
         )
-        # Labels that fit as well as any others: a factor of 1.
+        # Scaled so that uninformative labels give a factor of 1.
         beliefs = evidence.label_shares(self._viewpoints.odds[things])
         fits += np.log((beliefs * likely[by]).sum(axis=1) * likely.shape[1])
         fits += math.log(settings.detection_probability)
@@ -271,20 +274,20 @@ class Tracker:
         positions: Floats,
         sizes: Floats,
     ) -> None:
-        """Lower the persistence of things that should have been seen."""
+        """Lower the persistence of tracks that should have been detected."""
         missed = (expected.late == 0.0) & (self._looked < time_s)
         missed[seen] = False
         things = np.flatnonzero(missed)
         if not len(things):
             return
-        # What was missed itself still hides what is behind it.
+        # A missed object still occludes the objects behind it.
         before = things[self._log_odds[things] > 0.0]
         model = (expected.bodies.moving[before] > 0.5).astype(np.intp)
         positions = np.concatenate((positions, expected.positions[model, before]))
         widths = np.concatenate((sizes, self._sizes[before]))[:, :2].mean(axis=1)
         in_view = _in_view(expected, things, view, positions, widths)
         in_view &= _whole_in_view(expected, things, view, self._sizes[things])
-        # Nothing is seen: it is not there, or it rests and was missed, or it moves and was missed.
+        # A miss means that the object is gone, or that it was missed while resting or moving.
         log_left = self._news(things, time_s) * np.log1p(
             -self._settings.detection_probability * in_view
         )
@@ -298,7 +301,7 @@ class Tracker:
         self._looked[things[in_view.any(axis=0)]] = time_s
 
     def _begin(self, stamp_ns: int, time_s: float, positions: Floats, covariances: Floats) -> None:
-        """Take the detections that belong to nothing known for new things."""
+        """Start new tracks from the unassigned detections."""
         count = len(positions)
         self._bodies = self._bodies.joined(
             born(self._settings.motion, time_s, positions, covariances)
@@ -312,10 +315,10 @@ class Tracker:
         self._looked = np.append(self._looked, np.full(count, time_s))
         self._log_odds = np.append(self._log_odds, np.full(count, odds))
 
-    # -- what remains -----------------------------------------------------------------------------
+    # -- pruning and output ------------------------------------------------------------------------
 
     def _give_up(self) -> None:
-        """Forget what is not there, what may be anywhere, and what is too much."""
+        """Drop tracks that are unlikely, too uncertain or beyond the maximum number."""
         np.clip(self._log_odds, -LOG_ODDS_MAX, LOG_ODDS_MAX, out=self._log_odds)
         persistence = _probability(self._log_odds)
         keep = np.flatnonzero(persistence >= self._settings.existence_min)
@@ -333,7 +336,7 @@ class Tracker:
         self._viewpoints.keep(keep)
 
     def tracks(self, stamp_ns: int, persistence_min: float = 0.0) -> Tracks:
-        """Return the tracks with at least this persistence, as they are expected at a time."""
+        """Return the tracks with at least this persistence, predicted to a given time."""
         persistence = _probability(self._log_odds)
         which = np.flatnonzero(persistence >= persistence_min)
         odds = self._viewpoints.odds[which]
@@ -362,7 +365,7 @@ def _probability(log_odds: Floats) -> Floats:
 
 
 def _near(expected: Forecast, positions: Floats, covariances: Floats) -> tuple[Indices, Indices]:
-    """Return the pairs of things and detections that may be within the gate, fast and generous."""
+    """Return track and detection pairs that may pass the gate, as a fast prefilter."""
     reach = np.trace(expected.spread, axis1=2, axis2=3)[:, :, None]
     reach = GATE * (reach + np.trace(covariances, axis1=1, axis2=2))
     # Axis by axis: numpy is slow along a last dimension of 3.
@@ -375,12 +378,12 @@ def _in_view(
     expected: Forecast, things: Indices, view: FieldOfView, positions: Floats, widths: Floats
 ) -> NDArray[np.bool_]:
     """
-    Return which things must be in view wherever they are, by each model: [2, things].
+    Return which tracks are almost certainly in view, per model: [2, things].
 
-    That is where almost all points of a cubature rule are (Arasaratnam and Haykin, "Cubature Kalman
-    filters", 2009). What may be half behind something is most likely there if it was missed twice.
+    This requires almost all cubature points to be visible (Arasaratnam and Haykin, "Cubature Kalman
+    filters", 2009). A possibly occluded object that was missed twice is most likely occluded.
 
-    :param positions: of what may hide them, with their widths.
+    :param positions: positions of potential occluders, with their widths in `widths`.
     """
     spread = np.diagonal(expected.spread[:, things], axis1=2, axis2=3)
     steps = np.sqrt(3.0 * spread)[:, :, None] * CUBATURE
@@ -394,6 +397,6 @@ def _in_view(
 def _whole_in_view(
     expected: Forecast, things: Indices, view: FieldOfView, sizes: Floats
 ) -> NDArray[np.bool_]:
-    """Return which things the view does not cut off, by each model: [2, things]."""
+    """Return which objects are entirely within the view, per model: [2, things]."""
     ends = expected.positions[:, things][:, :, None] + sizes[:, None] / 2.0 * CUBATURE
     return np.asarray(view.contains(ends).all(axis=2))

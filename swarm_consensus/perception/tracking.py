@@ -1,8 +1,8 @@
 """
-From what sensors detect, each in its own frame, to tracks in a frame that stands still.
+Conversion of detections in sensor frames to tracks in a fixed frame.
 
-Detections wait here for transforms that are on their way, for a bounded time. What cannot be used
-is counted with its reason, and the rest goes on.
+Detections wait a limited time for missing transforms. Unusable ones are counted by reason, and the
+rest are processed.
 """
 
 from __future__ import annotations
@@ -30,34 +30,34 @@ from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 
-# By REP 105, the better one first; robots that share a tree have them behind a prefix.
+# Fixed frames of REP 105, preferred first; robots that share a tree add a prefix.
 STILL_FRAMES = ('map', 'odom')
 WAITING_MAX = 50
-# In one picture or scan; the rest would cost more than it tells.
+# Maximum detections per image or scan; more would cost more than they add.
 DETECTIONS_MAX = 500
-# What is beyond these is a mistake of a driver, and no other robot would take it.
+# Larger values indicate a driver error, and other robots would reject them.
 LABEL_CHARACTERS_MAX, SIZE_MAX_M = 256, 10_000.0
-# From the axes of a sensor (x ahead, y left, z up) to those of an optical frame.
+# Rotation from sensor axes (x forward, y left, z up) to optical frame axes.
 TO_OPTICAL = np.array([[0.0, -1.0, 0.0], [0.0, 0.0, -1.0], [1.0, 0.0, 0.0]])
-# Of the field of view: what it cuts off is often not detected.
+# Usable fraction of the field of view: objects cut off at the border are often missed.
 WHOLE_SHARE = 0.9
-# Nearer things are not expected to be detected: depth cameras see nothing there.
+# Closer objects are not expected to be detected, since depth cameras cannot measure them.
 NEAR_M = 0.7
-# Of a stamp before the clock; drivers and robots may differ by less.
+# Maximum lead of a stamp over the clock; driver and robot clocks may differ by less.
 AHEAD_MAX_NS = 5 * SECOND
 
 
 @value
 class Look:
     """
-    What a sensor detected at one moment.
+    One sensor's detections at one instant.
 
-    :param frame: in which the places are.
+    :param frame: frame of the positions.
     :param positions: [detections, 3], in m.
-    :param covariances: [detections, 3, 3]; all 0: the sensor does not know it.
-    :param scores: of each detection: its labels with their scores.
-    :param sizes: of boxes around the things, [detections, 3], in m; 0: not known.
-    :param turns: matrices from the axes of the boxes to the frame, [detections, 3, 3].
+    :param covariances: [detections, 3, 3]; all 0 if the sensor provides none.
+    :param scores: label scores, per detection.
+    :param sizes: bounding box sizes in m, [detections, 3]; 0 if unknown.
+    :param turns: rotation matrices from box axes to the frame, [detections, 3, 3].
     """
 
     frame: str
@@ -72,16 +72,19 @@ class Look:
 @value
 class TrackingSettings:
     """
-    How detections become tracks.
+    Settings for converting detections to tracks.
 
-    :param frame: of the tracks; '': the first of `frames` that is above the sensor.
-    :param frames: names of frames that stand still, the better one first.
+    :param frame: frame of the tracks; '' selects the first of `frames` that is an ancestor of the
+        sensor.
+    :param frames: names of fixed frames, preferred first.
     :param wait_s: how long detections wait for their transform.
-    :param deviation: of a place where the sensor does not know it, as a share of the distance.
-    :param pose_deviation: of the robot's own position, in m, where nobody gives its covariance.
-    :param pose_turn: likewise of its heading, in rad.
-    :param range_m: up to which a thing in view of a camera is expected to be detected.
-    :param existence_min: persistence from which a track is reported.
+    :param deviation: default position deviation if the sensor gives none, as a fraction of the
+        distance.
+    :param pose_deviation: default deviation of the robot's own position in m, if no covariance is
+        given.
+    :param pose_turn: default deviation of the robot's heading, in rad.
+    :param range_m: maximum distance at which a camera is expected to detect an object in view.
+    :param existence_min: minimum persistence of a reported track.
     """
 
     frame: str = ''
@@ -97,7 +100,7 @@ class TrackingSettings:
 
 @value
 class FrameTracks:
-    """What is known after a look, at its time."""
+    """The tracks after an observation, at its stamp."""
 
     frame: str
     stamp_ns: int
@@ -107,10 +110,10 @@ class FrameTracks:
 @value
 class _Waiting:
     """
-    A look without what cannot be used.
+    A queued observation, without its unusable detections.
 
-    :param complete: whether that is all that was detected.
-    :param awaited: frames of which a transform may help.
+    :param complete: whether no detection was removed.
+    :param awaited: frames whose next transform may allow processing.
     """
 
     look: Look
@@ -121,24 +124,24 @@ class _Waiting:
 
 class Tracking:
     """
-    The things that a robot knows of, from all of its sensors.
+    Tracks the objects detected by all of a robot's sensors.
 
-    :ivar transforms: to be fed with /tf and /tf_static.
-    :ivar pose: to be told of the robot's own uncertainty.
+    :ivar transforms: buffer that the caller must feed from /tf and /tf_static.
+    :ivar pose: the robot's pose uncertainty, which the caller must update.
     :ivar problems: detections that could not be used.
-    :ivar taken: how many could.
-    :ivar view: of the newest look; None: not known.
-    :ivar place: of the robot then, likewise.
-    :ivar frame: that the tracks are in; '' before the first look.
-    :ivar listener: is given all that goes into the tracks, with the frame of the sensor. There, the
-        covariances say nothing of the robot's own pose.
+    :ivar taken: number of detections used.
+    :ivar view: field of view of the newest observation; None if unknown.
+    :ivar place: robot position at the newest observation; None if unknown.
+    :ivar frame: frame of the tracks; '' before the first observation.
+    :ivar listener: callback for the sensor frame and all tracked detections. Their covariances
+        exclude the robot's pose uncertainty.
     """
 
     def __init__(self, settings: TrackingSettings) -> None:
         self._settings = settings
         self._tracker = Tracker(settings.tracker)
         self._waiting: list[_Waiting] = []
-        # Angles that a camera sees, across and up, by its frame.
+        # Horizontal and vertical field of view, by camera frame.
         self._cameras: dict[str, tuple[float, float]] = {}
         self._stamp_ns = 0
         self.transforms = TransformBuffer()
@@ -155,22 +158,22 @@ class Tracking:
 
     @property
     def awaited(self) -> frozenset[str]:
-        """Frames for whose next transform detections wait."""
+        """Frames whose next transform the waiting detections need."""
         return frozenset().union(*(each.awaited for each in self._waiting))
 
     def know_camera(self, frame: str, horizontal: float, vertical: float) -> None:
         """
-        Take what a camera sees, so that things which are missing there can be given up.
+        Set a camera's field of view, so that tracks missing from it can be dropped.
 
-        :param frame: its optical frame.
-        :param horizontal: angle of view in rad, `vertical` likewise.
+        :param frame: the camera's optical frame.
+        :param horizontal: horizontal angle of view in rad; `vertical` is the vertical one.
         """
         self._cameras[frame.lstrip('/')] = (horizontal, vertical)
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def add(self, look: Look, now_ns: int) -> None:
-        """Take what was detected; `step` makes tracks of it."""
+        """Queue detections; `step` converts them to tracks."""
         count = len(look.positions)
         if not look.frame:
             self._refuse(PerceptionError('no_frame', 'detections without a frame_id'), count)
@@ -186,17 +189,17 @@ class Tracking:
                 self._waiting.append(_Waiting(left, complete, now_ns))
 
     def _refuse(self, error: PerceptionError, count: int) -> None:
-        # A message without detections is of use, too: nothing was there.
+        # Count empty messages too, since they show that nothing was in view.
         self.problems.add(error, max(count, 1))
 
     def _usable(self, look: Look) -> Look:
-        """Return a look without what is no detection, and with a covariance for each."""
+        """Remove invalid detections and fill in missing covariances."""
         covariances = look.covariances
         unknown = ~covariances.any(axis=(1, 2))
         if unknown.any():
             distances = np.linalg.norm(look.positions[unknown], axis=1)
             if any(is_named(look.frame, name) for name in STILL_FRAMES):
-                # A place near the origin of such a frame need not be near the sensor.
+                # In a fixed frame, a position near the origin need not be near the sensor.
                 distances = np.maximum(distances, self._settings.range_m)
             away = self._settings.deviation * distances
             covariances = covariances.copy()
@@ -233,12 +236,12 @@ class Tracking:
             turns=look.turns[which],
         )
 
-    # -- what goes out ----------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def step(self, now_ns: int) -> FrameTracks | None:
-        """Return the tracks where something new has gone into them."""
+        """Process queued detections; return the tracks if they were updated, else None."""
         if self._stamp_ns > now_ns + AHEAD_MAX_NS:
-            self._stamp_ns = 0  # a simulation or a recording began anew
+            self._stamp_ns = 0  # a simulation or recording restarted
         waiting, self._waiting = self._waiting, []
         changed = False
         for each in waiting:
@@ -264,9 +267,9 @@ class Tracking:
 
     def _take(self, waiting: _Waiting, now_ns: int) -> PerceptionError | None:
         """
-        Track what was detected; returns why that could not be, where that is counted already.
+        Track the detections; return the tracker's error, which is already counted.
 
-        :raises PerceptionError: it is not known where the sensor was.
+        :raises PerceptionError: the sensor pose is unknown.
         """
         look = waiting.look
         sensor = look.frame.lstrip('/')
@@ -288,7 +291,7 @@ class Tracking:
                 'lost', f'the robot knows its own position in {frame} only to {deviation:.3g} m'
             )
         own_spread = spread(positions, pivot, own)
-        # As wide as the box is along each axis, by its second moments.
+        # Compute the box extent along each axis from its second moments.
         turned = (pose.rotation @ look.turns) ** 2
         sizes = np.sqrt((turned @ (look.sizes**2)[..., None])[..., 0])
         if frame != self.frame:
@@ -305,7 +308,7 @@ class Tracking:
         return problem
 
     def _frame_above(self, sensor: str) -> str:
-        """Return the frame for tracks: the one that they are in, unless there is a map now."""
+        """Return the frame for tracks: the current one, unless a map frame has appeared."""
         names = self._settings.frames
         best = names[0]
         if self._settings.frame:
@@ -327,9 +330,10 @@ class Tracking:
 
     def _base(self, frame: str, sensor: str, stamp_ns: int, pose: Transform) -> Floats | None:
         """
-        Return where the robot is: the place of its base, or else of the sensor.
+        Return the position of the robot's base, or else of the sensor.
 
-        None where a driver gives places in a frame that stands still: then nobody knows.
+        Return None if a driver reports positions in a fixed frame, since the position is then
+        unknown.
         """
         if sensor == frame or any(is_named(sensor, name) for name in STILL_FRAMES):
             return None
@@ -339,9 +343,9 @@ class Tracking:
         return pose.translation
 
     def _view(self, frame: str, sensor: str, stamp_ns: int, pose: Transform) -> FieldOfView | None:
-        """Return what was in view, where it is known which camera looked."""
+        """Return the field of view, or None if the observing camera is unknown."""
         if sensor not in self._cameras:
-            # Some drivers give places in the frame of the robot.
+            # Some drivers report positions in the robot's frame.
             if len(self._cameras) != 1:
                 return None
             (sensor,) = self._cameras

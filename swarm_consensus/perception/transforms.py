@@ -1,9 +1,9 @@
 """
-The tree of frames from /tf and /tf_static, and where one frame was in another.
+The frame tree from /tf and /tf_static, with transform lookup by time.
 
-It answers as tf2 does: a static frame is valid at all times, a moving one between its stamps, and a
-frame may get another parent. Unlike tf2, it refuses to answer from transforms that contradict each
-other, and it detects that time has restarted.
+It behaves like tf2: a static frame is valid at all times, a dynamic one between its stamps, and a
+frame may change its parent. Unlike tf2, it rejects lookups through conflicting transforms and
+detects when time restarts.
 """
 
 from __future__ import annotations
@@ -23,23 +23,24 @@ from swarm_consensus.perception.rigid import IDENTITY, Quaternion, Transform
 
 Vector = tuple[float, float, float]
 
-# Detections may be 30 s old, and a localization stamps its transform ahead of time.
+# Detections may be 30 s old, and localizers future-date their transforms.
 WINDOW_S = 35.0
-SAMPLES_MAX = 2_000  # of a frame
+SAMPLES_MAX = 2_000  # per frame
 FRAMES_MAX = 2_000
-# As far as the coordinates of tasks and objects reach; much larger ones overflow when squared.
+# Coordinate limit of tasks and objects; much larger values overflow when squared.
 TRANSLATION_MAX_M = 1e9
 # How far the square of a quaternion's length may be from 1, as in tf2.
 LENGTH_TOLERANCE = 0.01
-# Of a robot, z up, the better one first: that on the ground (REP 105 and 120).
+# Robot base frames with z up, preferring the one on the ground (REP 105 and 120).
 BASE_FRAMES = ('base_footprint', 'base_link')
 
 
 class NoTransformError(PerceptionError):
     """
-    Two frames cannot be related at a time.
+    No transform between two frames is available at the requested time.
 
-    :param awaited: frames of which a transform that is still on its way could help; none: none can.
+    :param awaited: frames whose next transform could resolve the error; empty if waiting cannot
+        help.
     """
 
     def __init__(self, text: str, awaited: Iterable[str] = ()) -> None:
@@ -49,10 +50,10 @@ class NoTransformError(PerceptionError):
 
 class TransformBuffer:
     """
-    Keeps the transforms of the last seconds.
+    Buffer of recent transforms.
 
-    :param window_s: how far back moving frames are remembered.
-    :param samples_max: transforms kept of one frame; at high rates, older ones are thinned out.
+    :param window_s: how much history is kept for dynamic frames.
+    :param samples_max: maximum transforms per frame; at high rates, older ones are thinned out.
     :ivar topics: the topics that feed it, for error messages.
     """
 
@@ -72,13 +73,13 @@ class TransformBuffer:
         static: bool = False,
     ) -> bool:
         """
-        Take one transform of /tf, or of /tf_static.
+        Add one transform from /tf or /tf_static.
 
         :param rotation: x, y, z, w.
-        :returns: whether it replaces a static transform that said something else.
-        :raises PerceptionError: it is invalid, or does not fit the tree; it is left out.
+        :returns: whether it replaces a different static transform.
+        :raises PerceptionError: the transform is invalid or does not fit the tree, and is ignored.
         """
-        # Of ROS 1, where some drivers come from.
+        # Strip the leading slash that drivers ported from ROS 1 use.
         parent, child = parent.lstrip('/'), child.lstrip('/')
         square = sum(each * each for each in rotation)
         is_near = all(abs(each) <= TRANSLATION_MAX_M for each in translation)
@@ -107,10 +108,10 @@ class TransformBuffer:
 
     def lookup(self, target: str, source: str, stamp_ns: int) -> Transform:
         """
-        Return what takes points of `source` into `target`, as it was at a time.
+        Return the transform from `source` to `target` at a given time.
 
-        :raises NoTransformError: with what is missing.
-        :raises PerceptionError: transforms between the two contradict each other.
+        :raises NoTransformError: a transform is missing; the message names it.
+        :raises PerceptionError: transforms between the two frames conflict.
         """
         target, source = target.lstrip('/'), source.lstrip('/')
         if target == source:
@@ -124,7 +125,7 @@ class TransformBuffer:
                 if conflict is not None and conflict.poses[0].parent != conflict.poses[1].parent:
                     self._refuse(frame, conflict, IDENTITY)
             raise NoTransformError(f'{title}: {self._gap(up, down)}', {up[-1], down[-1]})
-        # Both ways end at the root; what they share is not asked for.
+        # Both paths end at the root; skip the part they share.
         while len(up) > 1 and len(down) > 1 and up[-2] == down[-2]:
             up.pop()
             down.pop()
@@ -135,25 +136,25 @@ class TransformBuffer:
 
     def newest_ns(self, frames: Iterable[str]) -> int | None:
         """
-        Return the newest time at which it is known where each frame was in its parent.
+        Return the latest time at which all the frames' transforms are known.
 
-        :returns: None: none of them moves.
+        :returns: the time, or None if none of the frames is dynamic.
         """
         links = [self._links[frame] for frame in frames if frame in self._links]
         return min((link.stamps[-1] for link in links if not link.static), default=None)
 
     def above(self, frame: str, stamp_ns: int | None = None) -> list[str]:
-        """Return a frame, its parent, and so on up to the root; at a time, or else the newest."""
+        """Return a frame and its ancestors up to the root, at a given or the latest time."""
         found = [frame]
         while (link := self._links.get(found[-1])) is not None:
             parent = link.newest.parent if stamp_ns is None else link.parent_at(stamp_ns)
             if parent in found:
-                break  # while a tree is rearranged, old and new parents can form a circle
+                break  # while a tree is rearranged, old and new parents can form a cycle
             found.append(parent)
         return found
 
     def _check_parent(self, parent: str, child: str) -> None:
-        """Check that a frame can be put into the tree, or below another parent."""
+        """Check that a frame can be added to the tree or moved to another parent."""
         if not parent or not child:
             raise _bad(f'a transform {parent!r} -> {child!r} without a name for each frame')
         above = self.above(parent)
@@ -164,7 +165,7 @@ class TransformBuffer:
             raise _bad(f'frame {child} is left out: there are {FRAMES_MAX} frames already')
 
     def _chain(self, frames: Sequence[str], stamp_ns: int, title: str) -> Transform:
-        """Return what takes points of the first frame into the parent of the last."""
+        """Return the transform from the first frame to the parent of the last."""
         result = IDENTITY
         for frame in frames:
             link = self._links[frame]
@@ -187,12 +188,12 @@ class TransformBuffer:
 
     def _refuse(self, frame: str, conflict: Conflict, below: Transform) -> None:
         """
-        Raise the error for a conflict, unless it hardly moves the frame that was asked for.
+        Raise the error for a conflict, unless it barely moves the requested frame.
 
         Far from the origin of `odom`, noise in the heading of map -> odom swings its translation by
         metres, while the robot stays in place.
 
-        :param below: the pose of the frame that was asked for, in `frame`.
+        :param below: pose of the requested frame in `frame`.
         """
         one, two = conflict.poses
         if one.parent != two.parent:
@@ -213,7 +214,7 @@ class TransformBuffer:
         )
 
     def _gap(self, up: Sequence[str], down: Sequence[str]) -> str:
-        """Say why two frames, each with those above it, are not in one tree."""
+        """Explain why two frames, given with their ancestors, are not in the same tree."""
         parents = {link.newest.parent for link in self._links.values()}
         unknown = [chain[0] for chain in (up, down) if len(chain) == 1 and chain[0] not in parents]
         if unknown:
@@ -225,7 +226,7 @@ class TransformBuffer:
 
 
 def is_named(frame: str, name: str) -> bool:
-    """Return whether a frame has a name of REP 105, by itself or behind the prefix of a robot."""
+    """Return whether a frame has a given REP 105 name, with or without a robot prefix."""
     return frame == name or frame.endswith((f'/{name}', f'_{name}'))
 
 

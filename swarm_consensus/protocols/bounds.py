@@ -1,10 +1,10 @@
 """
-What a field of a message may hold, said beside its type.
+Type annotations that constrain the values of message fields.
 
-A field of a message is `Annotated[int, SIGNED]` or `Annotated[str, Bounds(length_max=4096)]`
-where the common bounds of the transport do not fit it, and `Annotated[A | B, Kinds(...)]` where it
-holds one of several dataclasses. Protocols and decisions write these marks; only the codec of the
-transport reads them.
+A field is declared as `Annotated[int, SIGNED]` or `Annotated[str, Bounds(length_max=4096)]` if the
+transport's default bounds do not fit, and as `Annotated[A | B, Kinds(...)]` if it holds one of
+several dataclasses. Protocols and decisions declare these annotations; only the transport's codec
+reads them.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from swarm_consensus.protocols.values import value
 @value
 class Bounds:
     """
-    Bounds of one field; what is None keeps the common bound of its type.
+    Bounds of one field; None keeps the default bound of its type.
 
     :param minimum: smallest number allowed.
     :param maximum: largest number allowed.
-    :param length_max: most characters of a str, bytes of a bytes, or items of a tuple.
+    :param length_max: maximum number of characters in a str, bytes in a bytes, or items in a tuple.
     """
 
     minimum: int | None = None
@@ -30,11 +30,11 @@ class Bounds:
 @value
 class Kinds:
     """
-    The numbers of the dataclasses that a field may hold, which stand before their fields.
+    Type tags for the dataclasses that a field may hold, encoded before their fields.
 
-    They go on the wire and to disk, so they never change their meaning.
+    Tags are sent and stored, so their meaning must never change.
 
-    :param table: (number, dataclass), each of either once.
+    :param table: (tag, dataclass) pairs; tags and dataclasses must be unique.
     """
 
     table: tuple[tuple[int, type], ...]

@@ -1,12 +1,12 @@
 """
-Images of replicated state, as they stand in snapshots.
+State images: the replicated state as stored in snapshots.
 
-An image is a frozen dataclass of plain values in an order that the state determines, so that
-equal states have equal images, whatever way led there.
+An image is a frozen dataclass of plain values in canonical order, so equal states have equal images
+regardless of their history.
 """
 
 from __future__ import annotations
 
 
 class ImageError(ValueError):
-    """An image contradicts itself: it is damaged, or nobody of ours wrote it."""
+    """An image is inconsistent: it is corrupt or was not written by this package."""

@@ -1,5 +1,5 @@
 """
-The writer of JSON for people and other programs: valid by RFC 8259, and safe for a terminal.
+JSON output for users and other programs: valid per RFC 8259 and safe for a terminal.
 
 `json.dumps` writes `NaN` and `Infinity`, which other parsers reject. Here they are `null`.
 Characters that are not printable are written as JSON escapes, so the output needs no further
@@ -14,7 +14,7 @@ import json
 import re
 from typing import Any
 
-# Strings are matched too, so that the words are left alone inside them.
+# Strings are matched too, so that NaN and Infinity inside them are left unchanged.
 _NOT_FINITE = re.compile(r'("[^"\\]*(?:\\.[^"\\]*)*")|-?Infinity|NaN')
 _NOT_ASCII = re.compile(r'[^\x00-~]')
 
@@ -54,7 +54,7 @@ def _printable(found: re.Match[str]) -> str:
 
 
 def _convert(value: Any, bytes_as_base64: bool) -> object:
-    """Return plain data for a type that the json module does not know."""
+    """Convert a type that the json module does not support to plain data."""
     if hasattr(value, 'get_fields_and_field_types'):
         return {
             name: _field(getattr(value, name), kind, bytes_as_base64)

@@ -1,4 +1,4 @@
-"""How rules that protect something compare names."""
+"""Name normalization for restrictive rules."""
 
 from __future__ import annotations
 
@@ -6,14 +6,14 @@ from functools import lru_cache
 import unicodedata
 
 
-# Loading an index folds the same few kinds for each memory.
+# Cached because loading an index folds the same few kinds for every memory.
 @lru_cache(maxsize=256)
 def folded(name: str) -> str:
     """
-    Return a name without letter case, spaces, punctuation and invisible characters.
+    Return a name case-folded and without spaces, punctuation or invisible characters.
 
-    A rule that restricts compares folded names, so that another spelling does not get past it:
-    `door_code` also covers `Door code`. A rule that permits compares names exactly.
+    Restrictive rules compare folded names, so that a different spelling cannot bypass them:
+    `door_code` also covers `Door code`. Permissive rules compare names exactly.
     """
     plain = unicodedata.normalize('NFKC', unicodedata.normalize('NFKC', name).casefold())
     return ''.join(char for char in plain if unicodedata.category(char)[0] not in 'CPZ')

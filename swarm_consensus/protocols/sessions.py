@@ -1,16 +1,15 @@
 """
-Sessions: a command that comes again is answered with its first outcome, and changes nothing.
+Client sessions: a duplicate command returns its original outcome and has no effect.
 
-After section 6.3 of the Raft thesis. A request id `<session>#<sequence>` is one command of a
-session; any other id is a session of its own, with the one sequence number 1. The table is part
-of the replicated state: it is determined by the commands and their places in the log.
+Based on section 6.3 of the Raft thesis. A request id `<session>#<sequence>` identifies one command
+of a session; any other id is its own session, with sequence number 1. The table is replicated
+state: it depends only on the commands and their log indexes.
 
-It is bounded. Outcomes go when the proposer says that it has them (`acked`), when a session holds
-too many, and with their session, when that is the one that was used the longest ago and the table
-is full. What happens to a command whose outcome went is never guessed: it is refused as expired.
-That needs no registration of sessions, because a command says how far the log had been applied
-when it was made (`base_index`): if no session of later use was given up, then none that could
-have known this command was.
+The table is bounded. Outcomes are dropped when the proposer acknowledges them (`acked`), when a
+session holds too many, or when the table is full and their session is the least recently used. A
+command whose outcome was dropped is rejected as expired. Sessions need no registration, because
+each command carries the applied index at its creation (`base_index`): if no session used after that
+index was evicted, no evicted session can have seen the command.
 """
 
 from __future__ import annotations
@@ -22,11 +21,11 @@ from typing import Generic, TypeVar
 
 from swarm_consensus.protocols.images import ImageError
 
-# Bounds of the table; part of the state machine, the same on every robot.
+# Table limits; part of the state machine, so identical on every robot.
 SESSIONS_MAX = 10_000
 OUTCOMES_MAX = 100_000
 OUTCOME_BYTES_MAX = 8 << 20
-# More than a robot has under way at once (runtime/requests.py).
+# Exceeds the number of requests a robot can have in flight (runtime/requests.py).
 SESSION_OUTCOMES_MAX = 8_192
 
 _SEQUENCE_DIGITS_MAX = 18
@@ -38,11 +37,11 @@ SessionRow = tuple[str, int, int, int]
 
 
 class Admission(Enum):
-    """What to do with a command."""
+    """Decision on how to handle a command."""
 
-    NEW = 'new'  # do it, and then say what came of it
-    REPEATED = 'repeated'  # it was done: answer with its first outcome
-    EXPIRED = 'expired'  # whether it was done is forgotten: refuse it
+    NEW = 'new'  # execute it, then record the outcome
+    REPEATED = 'repeated'  # already executed: return the original outcome
+    EXPIRED = 'expired'  # no longer known whether it was executed: reject it
 
 
 _NEW = (Admission.NEW, None)
@@ -51,11 +50,11 @@ _EXPIRED = (Admission.EXPIRED, None)
 
 class _Session(Generic[OutcomeT]):
     """
-    One session.
+    State of one client session.
 
-    :ivar floor: commands below it, whose outcome is not here, are refused.
-    :ivar base_index: the last use of any session that had been given up when this one was opened.
-    :ivar used_index: log index of its last use.
+    :ivar floor: commands below this sequence number are rejected unless their outcome is cached.
+    :ivar base_index: latest log index used by any session evicted before this one was opened.
+    :ivar used_index: log index at which the session was last used.
     """
 
     __slots__ = ('base_index', 'cost', 'floor', 'outcomes', 'used_index')
@@ -69,7 +68,7 @@ class _Session(Generic[OutcomeT]):
 
 
 def parse_request_id(request_id: str) -> tuple[str, int]:
-    """Return session and sequence number of a request id."""
+    """Split a request id into session name and sequence number."""
     session, _, digits = request_id.rpartition('#')
     if (
         session
@@ -84,11 +83,12 @@ def parse_request_id(request_id: str) -> tuple[str, int]:
 
 class Sessions(Generic[OutcomeT]):
     """
-    The table.
+    Session table that deduplicates commands.
 
-    :param cost: bytes that an outcome counts for; determined by the outcome.
-    :ivar given_up_index: last use of the session given up last; 0: none was.
-    :ivar _sessions: the one used the longest ago first.
+    :param cost: returns the size in bytes of an outcome; must be deterministic.
+    :ivar given_up_index: last log index used by the most recently evicted session; 0 if none was
+        evicted.
+    :ivar _sessions: sessions by name, least recently used first.
     """
 
     def __init__(self, cost: Callable[[OutcomeT], int]) -> None:
@@ -102,7 +102,7 @@ class Sessions(Generic[OutcomeT]):
         return len(self._sessions)
 
     def outcome(self, request_id: str) -> OutcomeT | None:
-        """Return what a command did when it was applied; None: it was not, or is forgotten."""
+        """Return the outcome of a command, or None if it was not applied or has expired."""
         name, sequence = parse_request_id(request_id)
         session = self._sessions.get(name)
         return None if session is None else session.outcomes.get(sequence)
@@ -111,14 +111,14 @@ class Sessions(Generic[OutcomeT]):
         self, index: int, name: str, sequence: int, acked: int, base_index: int
     ) -> tuple[Admission, OutcomeT | None]:
         """
-        Judge a command that stands in the log at `index`.
+        Decide how to handle the command at log index `index`.
 
-        :param name: of its session.
+        :param name: session name.
         :param sequence: number of the command in its session.
-        :param acked: the proposer waits for nothing below this sequence number any more; 0: it
-            does not keep account, and opens its session with sequence number 1.
-        :param base_index: the proposer had applied the log so far when the command was made.
-        :returns: the judgement, and the first outcome of a command that is REPEATED.
+        :param acked: the proposer has no pending requests below this sequence number; 0 if it does
+            not track them, in which case sequence number 1 opens the session.
+        :param base_index: the proposer's applied index when it created the command.
+        :returns: the decision, and the original outcome if the command is REPEATED.
         """
         session = self._sessions.get(name)
         if session is None:
@@ -140,7 +140,7 @@ class Sessions(Generic[OutcomeT]):
         return _NEW
 
     def finish(self, name: str, sequence: int, outcome: OutcomeT) -> None:
-        """Keep what came of a command that was admitted as NEW, and keep to the bounds."""
+        """Store the outcome of a command admitted as NEW and enforce the limits."""
         session = self._sessions[name]
         cost = self._cost(outcome)
         session.outcomes[sequence] = outcome
@@ -183,7 +183,7 @@ class Sessions(Generic[OutcomeT]):
         self._bytes -= cost
 
     def _forget_half(self, session: _Session[OutcomeT]) -> None:
-        """Forget the lower half of the outcomes of a session that holds too many."""
+        """Drop the older half of the outcomes of a session that holds too many."""
         sequences = sorted(session.outcomes)
         kept_from = sequences[len(sequences) // 2]
         self._forget(session, sequences[: len(sequences) // 2])
@@ -195,16 +195,16 @@ class Sessions(Generic[OutcomeT]):
         self._outcomes -= len(session.outcomes)
         self._bytes -= session.cost
 
-    # -- images -----------------------------------------------------------------------------------
+    # -- state images ------------------------------------------------------------------------------
 
     def rows(self) -> tuple[SessionRow, ...]:
-        """Return the sessions without their outcomes, the one used the longest ago first."""
+        """Return the sessions without their outcomes, least recently used first."""
         return tuple(
             [(name, x.floor, x.base_index, x.used_index) for name, x in self._sessions.items()]
         )
 
     def outcomes(self) -> Iterator[tuple[int, int, OutcomeT]]:
-        """Give (place of the session in `rows`, sequence number, outcome), in order."""
+        """Yield (position of the session in `rows`, sequence number, outcome) in order."""
         for place, session in enumerate(self._sessions.values()):
             for sequence in sorted(session.outcomes):
                 yield place, sequence, session.outcomes[sequence]
@@ -217,10 +217,10 @@ class Sessions(Generic[OutcomeT]):
         outcomes: Iterable[tuple[int, int, OutcomeT]],
     ) -> None:
         """
-        Fill a new table from an image.
+        Populate an empty table from a state image.
 
-        :param index: log index at which it was taken.
-        :raises ImageError: where the image contradicts itself.
+        :param index: log index of the image.
+        :raises ImageError: if the image is inconsistent.
         """
         self.given_up_index = used = given_up_index
         for name, floor, base_index, used_index in rows:

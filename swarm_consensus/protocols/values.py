@@ -1,15 +1,14 @@
 """
-Values: small objects that are made by the dozen for every commit, and never change.
+Small immutable value objects, created by the dozen for every commit.
 
-A frozen dataclass writes its fields around its own lock, which makes it cost four times what one
-without the lock does; and each such class compiles half a dozen functions when it is imported,
-which took a third of the time that a node needs to start. So a `value` is a `msgspec.Struct`: made,
-compared and hashed in C, locked at no cost, and as a class made in a moment. For whoever reads or
-asks it is a frozen dataclass: `fields`, `replace`, `asdict` and `is_dataclass` know it, and so does
-the type checker.
+A frozen dataclass must bypass its own write protection in `__init__`, which makes it four times
+slower than a mutable one. Each such class also compiles half a dozen functions on import, which
+would take a third of a node's startup time. A `value` is therefore a `msgspec.Struct`: constructed,
+compared and hashed in C, frozen at no cost and quick to define. It still looks like a frozen
+dataclass to `fields`, `replace`, `asdict`, `is_dataclass` and the type checker.
 
-Where `isinstance` says no to a Struct, it takes six times as long as `type(x) is`. Code that each
-entry of the log passes asks in that way.
+A failing `isinstance` check against a Struct is six times slower than `type(x) is`, so code that
+runs for every log entry uses the latter.
 """
 
 from __future__ import annotations
@@ -21,8 +20,8 @@ from typing import TYPE_CHECKING, Any, TypeVar, dataclass_transform
 
 import msgspec
 
-# For values on the way of each commit: that of dataclasses takes twenty times as long. This one
-# need not call `__post_init__`.
+# For the commit hot path, where `dataclasses.replace` is twenty times slower. This version may skip
+# `__post_init__`.
 if TYPE_CHECKING:
     from dataclasses import replace as replace
 else:
@@ -30,7 +29,7 @@ else:
 
 ClassT = TypeVar('ClassT')
 
-# Of the class statement itself, not of the class that it describes.
+# Attributes specific to the original class object; they are not copied to the Struct.
 _NOT_TAKEN = ('__dict__', '__weakref__', '__orig_bases__', '__parameters__')
 _DESCRIBED = ('__dataclass_fields__', '__dataclass_params__')
 
@@ -38,12 +37,12 @@ _DESCRIBED = ('__dataclass_fields__', '__dataclass_params__')
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))
 def value(cls: type[ClassT]) -> type[ClassT]:
     """
-    Make a class of values, as `dataclass(frozen=True, slots=True)` would.
+    Create a value class, equivalent to `dataclass(frozen=True, slots=True)`.
 
-    A class that is derived from one is one, if it is told so too. Methods must not call `super()`.
+    A subclass is a value only if it is also decorated. Methods must not call `super()`.
 
-    :raises TypeError: a field without a default behind one with, or one that is not to be compared,
-        shown or given.
+    :raises TypeError: if a field without a default follows one with a default, or a field disables
+        `compare`, `repr` or `init`.
     """
     made = cls
     if not issubclass(cls, msgspec.Struct):
@@ -61,9 +60,9 @@ def value(cls: type[ClassT]) -> type[ClassT]:
 
 class _Description:
     """
-    What a dataclass says of itself, made when somebody looks.
+    Descriptor that builds the dataclass metadata on first access.
 
-    Most classes are never looked at, and making it took half of the time that they all need.
+    Most classes never need it, and building it eagerly doubles their creation time.
     """
 
     def __init__(self, made: type, name: str) -> None:
@@ -71,7 +70,7 @@ class _Description:
         self._name = name
 
     def __get__(self, instance: object, owner: type | None = None) -> Any:
-        # Nothing is written for it; it only tells the fields.
+        # No methods are generated; this class only describes the fields.
         described: type = dataclass(init=False, repr=False, eq=False)(
             type(self._made.__name__, (), dict(_fields_of(self._made)))
         )
@@ -81,7 +80,7 @@ class _Description:
 
 
 def _body(cls: type) -> Iterator[tuple[str, Any]]:
-    """Yield what stands in a class, with the defaults of its fields as a Struct wants them."""
+    """Yield a class's attributes, with field defaults converted for a Struct."""
     for name, each in vars(cls).items():
         if not isinstance(each, Field):
             if name not in _NOT_TAKEN:
@@ -96,14 +95,14 @@ def _body(cls: type) -> Iterator[tuple[str, Any]]:
 
 
 def _fields_of(made: type) -> Iterator[tuple[str, Any]]:
-    """Yield the fields of a Struct as they would stand in a dataclass."""
+    """Yield the fields of a Struct as dataclass attributes."""
     hints: dict[str, Any] = {}
     for base in reversed(made.__mro__):
         hints.update(vars(base).get('__annotations__', {}))
     names: tuple[str, ...] = made.__struct_fields__  # type: ignore[attr-defined]
     defaults: tuple[Any, ...] = made.__struct_defaults__  # type: ignore[attr-defined]
     yield '__annotations__', {name: hints[name] for name in names}
-    # Else a signature would be made for one.
+    # Without a docstring, `dataclass` would generate one from the signature.
     yield '__doc__', 'Fields.'
     for name, default in zip(names[len(names) - len(defaults) :], defaults, strict=True):
         if isinstance(default, type(_FACTORY)):
@@ -116,7 +115,7 @@ class _Example(msgspec.Struct):
     made: list[int] = msgspec.field(default_factory=list)
 
 
-# What a Struct keeps for a default that is made each time; its type has no public name.
+# A Struct's wrapper for a default factory; its type has no public name.
 (_FACTORY,) = _Example.__struct_defaults__
 
 

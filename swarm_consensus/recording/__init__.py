@@ -1,8 +1,8 @@
 """
-Recordings of a robot, and their replay.
+Recording and replay of a robot.
 
-What a runtime does follows from what goes into it: its settings, what its storage gave back, the
-seed of its random numbers, and then, call by call, the inputs, each look at the clock and each
-refusal of the disk. All that is written down while the robot runs; given the same again, the same
-runtime must do the same, in every frame and every answer, or something has changed.
+A runtime is fully determined by its settings, its restored storage, its random seed and, for each
+call, the inputs, clock readings and rejected disk writes. All of these are recorded while the robot
+runs. On replay the runtime must produce the same frames and responses; any difference means that
+something has changed.
 """

@@ -1,10 +1,9 @@
 """
-The file below a recording: MCAP that has an end at any time, and is on the disk within two seconds.
+MCAP file that always has a valid footer and is synced to disk within two seconds.
 
-Recordings are for the evening on which everything went wrong: programs are killed, batteries are
-pulled, disks are full. So each write brings the shortest end that a reader takes for one, and the
-next write begins over it. A thread has the disk take what came, since that may last: whoever writes
-has a robot to run, or frames to hear.
+Recordings must survive killed processes, power loss and full disks. Each write therefore appends
+the shortest valid footer, which the next write overwrites. A background thread syncs the file, so
+that a slow disk does not block the writer from running a robot or receiving frames.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ import threading
 
 from swarm_consensus.storage.folder import sync_folder
 
-# Between two looks whether the disk has all.
+# Minimum interval between disk syncs.
 SYNC_S = 1.0
 MAGIC = b'\x89MCAP0\r\n'
 # DataEnd and Footer without checksums and without a summary: opcode, length, content.
@@ -26,9 +25,9 @@ END = struct.pack('<BQI', 0x0F, 4, 0) + struct.pack('<BQQQI', 0x02, 20, 0, 0, 0)
 
 class GrowingFile:
     """
-    A new file for a `mcap.writer.Writer`; nothing that is there is written over.
+    A new file for a `mcap.writer.Writer`; never overwrites an existing file.
 
-    :raises OSError: it cannot be made.
+    :raises OSError: if the file cannot be created.
     """
 
     def __init__(self, path: Path) -> None:
@@ -37,11 +36,12 @@ class GrowingFile:
         try:
             sync_folder(path.parent)
         except OSError as error:
-            # Some network file systems keep names without being asked, and know no such question.
+            # Some network file systems persist names on their own and do not support directory
+            # sync.
             if error.errno != errno.EINVAL:
                 os.close(self._descriptor)
                 raise
-        # Where the end stands that the next write goes over.
+        # Offset of the footer, which the next write overwrites.
         self._size = 0
         self._parts: list[bytes] = []
         self._waiting = 0
@@ -53,34 +53,34 @@ class GrowingFile:
 
     @property
     def closed(self) -> bool:
-        """Return whether it is closed."""
+        """Return whether the file is closed."""
         return self._closing.is_set()
 
     def write(self, data: bytes) -> int:
-        """Add bytes, which `flush` writes."""
+        """Buffer bytes until the next `flush`."""
         self._parts.append(data)
         self._waiting += len(data)
         return len(data)
 
     def tell(self) -> int:
-        """Return how many bytes were added."""
+        """Return the number of bytes written, including buffered ones."""
         return self._size + self._waiting
 
     def flush(self) -> None:
         """
-        Write what was added; now it outlives this process, and soon the power.
+        Write the buffer; it survives a crash immediately and a power loss once synced.
 
-        :raises OSError: no room, now or when the disk took what came before. The file ends before
-            what could not be written.
+        :raises OSError: if the disk is full, now or during an earlier sync. The file ends before
+            the data that could not be written.
         """
         self._put(END)
         self._news.set()
 
     def close(self) -> None:
         """
-        Write what was added, with an end of its own if there is any, and wait for the disk.
+        Write any buffered data, which must include its own footer, then sync and close.
 
-        :raises OSError: as `flush`.
+        :raises OSError: see `flush`.
         """
         self._closing.set()
         self._news.set()
@@ -105,7 +105,7 @@ class GrowingFile:
                 written = os.pwrite(self._descriptor, left, at)
                 left, at = left[written:], at + written
         except OSError:
-            # One stood there, so the disk has room for it.
+            # Restoring the footer needs no new disk space.
             end = END if self._size else b''
             os.pwrite(self._descriptor, end, self._size)
             os.ftruncate(self._descriptor, self._size + len(end))
@@ -113,7 +113,7 @@ class GrowingFile:
         self._size += len(data)
 
     def _sync(self) -> None:
-        """Have the disk take what was written, at most once in a while."""
+        """Sync written data to disk, at most once every `SYNC_S`."""
         while not self._closing.wait(SYNC_S):
             self._news.wait()
             self._news.clear()

@@ -1,9 +1,9 @@
 """
-The file of a recording: MCAP with one topic, one message for each call of the runtime.
+Recording file format: MCAP with one topic and one message per runtime call.
 
-MCAP, so that tools of ROS list and cut it. It is written without chunks and flushed after each
-message: what a robot that is killed had written is there. The messages are
-std_msgs/UInt8MultiArray in CDR, whose data are a checksum, as the offset says, and msgpack.
+MCAP lets ROS tools list and trim the file. It is unchunked and flushed after each message, so
+nothing written is lost if the process is killed. Messages are std_msgs/UInt8MultiArray in CDR;
+their data is a checksum, whose size is the data offset, followed by msgpack.
 """
 
 from __future__ import annotations
@@ -42,16 +42,16 @@ _TOPIC = '/recording'
 # Little endian; no dimensions, the offset, then the length of the data.
 _HEAD = struct.Struct('<4sIII')
 _LITTLE_ENDIAN = b'\0\1\0\0'
-# Ahead of the msgpack; what older releases recorded has none, and the offset 0.
+# Precedes the msgpack data; recordings from older releases have no checksum and offset 0.
 _CHECKSUM = struct.Struct('<I')
 
 
 class JournalError(ValueError):
-    """A file that is no recording of a robot; says what is wrong with it."""
+    """The file is not a valid robot recording; the message gives the reason."""
 
 
 class JournalDamaged(JournalError):
-    """A recording that is no longer what was written; says from which byte on."""
+    """The recording is corrupt; the message gives the byte offset."""
 
     def __init__(self, path: Path, at: int, reason: str) -> None:
         size = path.stat().st_size
@@ -60,10 +60,10 @@ class JournalDamaged(JournalError):
 
 class JournalWriter:
     """
-    A new file; nothing that is there is written over.
+    Writer for a new recording; never overwrites an existing file.
 
-    :param topic: of its messages.
-    :raises OSError: it cannot be made.
+    :param topic: topic name of the messages.
+    :raises OSError: if the file cannot be created.
     """
 
     def __init__(self, path: Path, topic: str) -> None:
@@ -84,9 +84,9 @@ class JournalWriter:
         """
         Append a message.
 
-        :param time_ns: for people and tools: of the wall clock.
+        :param time_ns: wall clock time, for users and tools.
         :param data: plain data.
-        :raises OSError: no room.
+        :raises OSError: if the disk is full.
         """
         packed = msgspec.msgpack.encode(data)
         packed = _CHECKSUM.pack(zlib.crc32(packed)) + packed
@@ -101,7 +101,7 @@ class JournalWriter:
         self._file.flush()
 
     def close(self) -> None:
-        """Write the end; harmless when repeated."""
+        """Write the footer and close the file; idempotent."""
         if not self._file.closed:
             try:
                 self._writer.finish()  # type: ignore[no-untyped-call]
@@ -117,11 +117,11 @@ class JournalWriter:
 
 def read_journal(path: Path) -> Iterator[Any]:
     """
-    Give the data of each message in their order; of a file that was cut off, as far as it goes.
+    Yield the data of each message in order; a truncated file is read up to its end.
 
-    :raises JournalDamaged: from there on it cannot be read, and no crash explains it.
-    :raises JournalError: it is no recording of a robot.
-    :raises OSError: it cannot be read.
+    :raises JournalDamaged: if the rest of the file is unreadable and a crash cannot explain it.
+    :raises JournalError: if the file is not a robot recording.
+    :raises OSError: if the file cannot be read.
     """
     ours: set[int] = set()
     count = 0
@@ -164,7 +164,7 @@ def _channel(path: Path, channel: Channel) -> int:
 
 
 def _unpacked(message: bytes) -> Any:
-    """Return the data in a message; raises ValueError and others where there are none."""
+    """Return the payload of a message; raise ValueError or similar if it is invalid."""
     head, dimensions, offset, size = _HEAD.unpack_from(message)
     if (head, dimensions, size) != (_LITTLE_ENDIAN, 0, len(message) - _HEAD.size):
         raise ValueError('a message is none of a recording')
@@ -176,9 +176,9 @@ def _unpacked(message: bytes) -> Any:
 
 def _was_cut_off(file: IO[bytes]) -> bool:
     """
-    Return whether a power failure explains that a record cannot be read.
+    Return whether a power failure can explain an unreadable record.
 
-    Then the file has no end, and nothing follows; some file systems leave zeros there.
+    In that case the file has no footer, and at most zeros follow, which some file systems leave.
     """
     at = file.tell()
     file.seek(-len(MAGIC), os.SEEK_END)

@@ -1,4 +1,4 @@
-"""Gives a recording its end again, where the power went in the middle of a write."""
+"""Repairs a recording that lost its footer in a power failure during a write."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from swarm_consensus.recording.growing_file import END, MAGIC
 
 def mend(path: Path) -> Path | None:
     """
-    Put an end behind the last record of an MCAP file that can be read, if it has none.
+    Write a footer after the last readable record of an MCAP file, if it has none.
 
-    :returns: a new file with the bytes that stood behind it; None: the file had an end.
-    :raises ValueError: it is no MCAP file, or nothing in it can be read.
-    :raises OSError: it cannot be read or written; it is as it was.
+    :returns: path of a new file with the removed trailing bytes; None if the file had a footer.
+    :raises ValueError: if the file is not MCAP or has no readable records.
+    :raises OSError: if the file cannot be read or written; it is left unchanged.
     """
     with open(path, 'r+b') as file:
         size = file.seek(0, os.SEEK_END)
@@ -27,7 +27,7 @@ def mend(path: Path) -> Path | None:
             return None
         file.seek(0)
         whole = 0
-        # Each compression has errors of its own for a chunk that is not whole.
+        # Each compression library raises its own errors for a truncated chunk.
         with suppress(Exception):
             for _ in StreamReader(file, validate_crcs=True).records:
                 whole = file.tell()

@@ -1,4 +1,4 @@
-"""A runtime that is recorded while it runs."""
+"""Wrapper that records a running runtime."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage import Opened, Storage
 from swarm_consensus.transport.frame import TrafficClass
 
-# Of the meaning of what is written; another one is refused.
+# Version of the recording format; other versions are rejected.
 FORMAT = 1
 SEED_BITS = 256
 
 
 def _former_names() -> dict[str, str]:
-    """Return the names of types in recordings of earlier releases, with those of today."""
+    """Map the type names in recordings from earlier releases to the current names."""
     earlier = {now: name for name, now in FORMER_NAMES.items()}
     return {
         f'runtime.{module}:{earlier.get(kind.__name__, kind.__name__)}': name_of(kind)
@@ -47,7 +47,7 @@ VALUES = Values(
 
 
 class Call(IntEnum):
-    """Which function of the runtime was called; numbers are those in recordings."""
+    """The runtime method that was called; the numbers are stored in recordings."""
 
     BEGIN = 0
     STEP = 1
@@ -56,25 +56,26 @@ class Call(IntEnum):
     FAREWELL = 4
 
 
-# Makes a runtime from clock, transport, storage and random numbers.
+# Factory that creates a runtime from a clock, transport, storage and random generator.
 Make = Callable[[Clock, Transport, Storage, Random], RobotRuntime]
 
 
 def file_of(folder: Path, robot: str, incarnation: int) -> Path:
-    """Return the file of one boot of a robot."""
+    """Return the path of the recording for one boot of a robot."""
     return folder / f'{robot}-{incarnation}.mcap'
 
 
 class RecordedRuntime:
     """
-    Makes a runtime, and writes down all that goes into it and by what to know what comes out.
+    Runtime wrapper that records all inputs, and enough to verify the outputs.
 
-    Where the recording cannot go on, as on a full disk, it ends with a notice; the robot goes on.
+    If recording fails, for example on a full disk, it stops with a notice and the robot keeps
+    running.
 
-    :param settings: from which a replay makes the same settings again: plain data.
-    :param seed: of the random numbers; None: one from the operating system.
-    :param wall_ns: gives the wall clock, for the times of the messages.
-    :raises OSError: the file cannot be made.
+    :param settings: plain data from which a replay rebuilds the settings.
+    :param seed: random seed; None takes one from the operating system.
+    :param wall_ns: returns the wall clock time for message timestamps.
+    :raises OSError: if the file cannot be created.
     """
 
     def __init__(
@@ -117,7 +118,7 @@ class RecordedRuntime:
             'records': VALUES.plain(tuple(opened.records)),
             'records_lost': opened.records_lost,
             'before': opened.before,
-            # msgpack has no larger numbers.
+            # The seed is too large for a msgpack integer.
             'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
         }
         self._write(Call.BEGIN, lambda: begun)
@@ -149,7 +150,7 @@ class RecordedRuntime:
     def flush(self) -> None:
         """See RobotRuntime."""
         self._runtime.flush()
-        # Mostly nothing waits.
+        # Most flushes have nothing to record.
         if self._tape.sent or self._tape.times:
             self._write(Call.FLUSH)
 
@@ -191,7 +192,7 @@ class RecordedRuntime:
             try:
                 journal.close()
             except OSError as error:
-                # What is there can be replayed without its end.
+                # The recording can be replayed without its footer.
                 self._problem = str(error)
 
     def _with_problem(self, outputs: list[Output]) -> list[Output]:

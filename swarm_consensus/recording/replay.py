@@ -1,4 +1,4 @@
-"""Runs a recorded robot again, and says whether it does the same."""
+"""Replays a robot's recording and checks that the behaviour is identical."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ SECOND = 1_000_000_000
 
 @value
 class Begun:
-    """How a recording begins: what a runtime is made of."""
+    """Header of a recording: the data needed to create the runtime."""
 
     robot: str
     settings: dict[str, Any]
@@ -46,10 +46,10 @@ class Begun:
 @value
 class Divergence:
     """
-    Where the replay does something else than the recording.
+    First difference between the replay and the recording.
 
-    :param call: number of the call in the recording, from 0.
-    :param seconds: since the recording began.
+    :param call: index of the call in the recording, starting at 0.
+    :param seconds: time since the start of the recording.
     """
 
     call: int
@@ -62,9 +62,9 @@ class Divergence:
 @value
 class ObjectPage:
     """
-    What a robot has told of the objects that it sees, as this one had it.
+    A page of objects reported by a robot, as seen by the recorded robot.
 
-    :param incarnation: boot of the robot.
+    :param incarnation: boot of the reporting robot.
     """
 
     robot: str
@@ -76,17 +76,19 @@ class ObjectPage:
 @value
 class Replayed:
     """
-    What came of a replay.
+    Result of a replay.
 
-    :param calls: of the runtime that were repeated.
-    :param seconds: that the recording is long.
-    :param frames: that were sent.
-    :param decisions: that were made; up to the divergence.
-    :param whole: whether the robot ended in order; else the recording was cut off.
-    :param divergence: None: everything is the same.
-    :param damage: what is wrong with the file, which was replayed up to there; '': nothing.
-    :param object_pages: of the map of objects, in the order in which they were there.
-    :param other_release: another one recorded it, so it was read and not run again.
+    :param calls: number of runtime calls replayed.
+    :param seconds: duration of the recording.
+    :param frames: number of frames sent.
+    :param decisions: decisions made before any divergence.
+    :param whole: whether the robot shut down cleanly; otherwise the recording is truncated.
+    :param divergence: first difference; None if the replay is identical.
+    :param damage: description of the file corruption at which the replay stopped; '' if there is
+        none.
+    :param object_pages: object map pages, in order of appearance.
+    :param other_release: whether the recording is from another release, and was therefore read but
+        not run.
     """
 
     robot: str
@@ -103,11 +105,11 @@ class Replayed:
 
 
 class OtherRelease(ValueError):
-    """Another release made a recording; this one would send other frames."""
+    """The recording is from another release; this one would send different frames."""
 
 
 class _Other(Exception):
-    """The runtime does something that it did not do."""
+    """The replay diverges from the recording."""
 
     def __init__(self, what: str, recorded: object, replayed: object) -> None:
         super().__init__(what)
@@ -117,7 +119,7 @@ class _Other(Exception):
 
 
 class _World:
-    """Clock, transport and storage of the replay, which give what the recording says."""
+    """Fake clock, transport and storage that return the recorded values."""
 
     def __init__(self) -> None:
         self._times: Iterator[int] = iter(())
@@ -128,7 +130,7 @@ class _World:
         self.stand_in: Callable[[], None] = lambda: None
 
     def begin(self, times: Sequence[int], full: Sequence[int], slow: Sequence[int] = ()) -> None:
-        """Begin a call."""
+        """Prepare for the next call."""
         self._times = iter(times)
         self._full = frozenset(full)
         self._slow = slow
@@ -136,7 +138,7 @@ class _World:
         self.sent = []
 
     def end(self) -> None:
-        """Hold that the call has asked for all that it had asked for."""
+        """Verify that the call consumed all recorded clock readings."""
         left = sum(1 for _ in self._times)
         if left:
             raise _Other('looks at the clock', f'{left} times more', 'no more')
@@ -179,11 +181,11 @@ class _World:
 
 class _Calls:
     """
-    The calls of a recording, up to its end or to where it is damaged.
+    Iterator over the calls of a recording, up to its end or the first corruption.
 
-    :ivar first: the call that begins it, which is not among them.
-    :ivar number: of the call that was given last.
-    :ivar seconds: from the beginning to that call.
+    :ivar first: the initial call, which the iteration skips.
+    :ivar number: index of the last call yielded.
+    :ivar seconds: time from the start of the recording to the last call yielded.
     """
 
     def __init__(self, path: Path) -> None:
@@ -214,14 +216,14 @@ class _Calls:
 
     @contextmanager
     def naming(self) -> Iterator[None]:
-        """Say which call cannot be read."""
+        """Convert parse errors into a `JournalError` that names the call."""
         try:
             yield
         except (ValueError, TypeError, IndexError) as error:
             raise JournalError(f'{self._path}: call {self.number} is none: {error}') from None
 
     def result(self, frames: int, decisions: Sequence[Decision]) -> Replayed:
-        """Return what came of the calls so far."""
+        """Return the result of the calls so far."""
         return Replayed(
             self.begun.robot,
             self.begun.incarnation,
@@ -237,12 +239,12 @@ class _Calls:
 
 def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
     """
-    Run a recording again until its end or to where it is damaged, or something is not the same.
+    Replay a recording up to its end, the first corruption or the first divergence.
 
-    :param make: gives, for the beginning of the recording, what makes the runtime. Where it raises
+    :param make: returns the runtime factory for the recording's header. If it raises
         `OtherRelease`, the recording is only read.
-    :raises JournalError: the file is no recording, or damaged at its beginning.
-    :raises OSError: it cannot be read.
+    :raises JournalError: if the file is not a recording or its header is corrupt.
+    :raises OSError: if the file cannot be read.
     """
     calls = _Calls(path)
     try:
@@ -263,7 +265,7 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
             with calls.naming():
                 _, times, full, _, *more = recorded
                 inputs = [VALUES.value(item) for item in more[0]] if call is Call.STEP else []
-            # Recordings of earlier releases do not have the last one.
+            # Recordings from earlier releases lack the list of slow writes.
             world.begin(times, full, more[2] if len(more) > 2 else ())
             outputs: list[Output] = []
             if call is Call.STEP:
@@ -288,7 +290,7 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
 
 
 def _read(calls: _Calls) -> Replayed:
-    """Return what a robot did by its recording alone."""
+    """Summarize a recording without running it."""
     frames = 0
     decisions: list[Decision] = []
     for call, recorded in calls:
@@ -322,7 +324,7 @@ def _begun(path: Path, first: Any) -> Begun:
             VALUES.value(data['records']),
             data['records_lost'],
             int.from_bytes(data['seed'], 'big'),
-            # The first release recorded none, and did not look at it.
+            # The first release neither recorded nor used this field.
             data.get('before'),
         )
     except (KeyError, TypeError, ValueFormError) as error:
@@ -345,7 +347,7 @@ def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None
 
 
 def _named_as_now(output: str) -> str:
-    """Return an output of a recording with the name that its type has now, in today's words."""
+    """Update the type name and wording of a recorded output to the current ones."""
     for former, now in FORMER_TEXTS.items():
         output = output.replace(former, now)
     name, bracket, content = output.partition('(')

@@ -1,4 +1,4 @@
-"""What goes into a runtime besides its inputs, written down on its way: clock, disk and radio."""
+"""Recording wrappers for a runtime's clock, storage and transport."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 from swarm_consensus.transport.frame import Frame
 
 HASH_BYTES = 8
-# A frame that was sent: class, receiver, number, hash of its batch and signature.
+# A sent frame: traffic class, receiver, sequence number, hash of batch and signature.
 Sent = tuple[int, str, int, bytes]
 
 
 def sent(frame: Frame) -> Sent:
-    """Return by what a recording knows a frame."""
+    """Return the fingerprint that identifies a frame in a recording."""
     header, batch, signature = frame
     digest = hashlib.blake2b(batch + signature, digest_size=HASH_BYTES).digest()
     return int(header.traffic_class), header.to, header.sequence, digest
@@ -26,12 +26,12 @@ def sent(frame: Frame) -> Sent:
 @dataclass(slots=True)
 class Tape:
     """
-    What happened in one call of the runtime.
+    Clock readings, disk writes and sent frames of one runtime call.
 
-    :param times: each look at the clock, ns.
-    :param writes: how often the disk was written to.
-    :param full: which of these it refused, from 0.
-    :param slow: during which of these the robot showed that it is there, once for each time.
+    :param times: clock readings, in ns.
+    :param writes: number of disk writes.
+    :param full: zero-based indexes of the writes that the disk rejected.
+    :param slow: indexes of the writes during which the robot sent heartbeats, once per occurrence.
     """
 
     times: list[int] = field(default_factory=list)
@@ -41,7 +41,7 @@ class Tape:
     sent: list[Sent] = field(default_factory=list)
 
     def clear(self) -> None:
-        """Begin the next call."""
+        """Reset the tape for the next call."""
         self.times.clear()
         self.full.clear()
         self.slow.clear()
@@ -50,7 +50,7 @@ class Tape:
 
 
 class TapedClock:
-    """A clock whose times are written down."""
+    """Clock wrapper that records each reading."""
 
     def __init__(self, clock: Clock, tape: Tape) -> None:
         self._clock = clock
@@ -64,20 +64,20 @@ class TapedClock:
 
 
 class TapedTransport:
-    """A transport whose frames are written down."""
+    """Transport wrapper that records the sent frames."""
 
     def __init__(self, transport: Transport, tape: Tape) -> None:
         self._transport = transport
         self._tape = tape
 
     def send(self, frames: Sequence[Frame]) -> None:
-        """Hand frames over."""
+        """Record and send frames."""
         self._tape.sent += [sent(frame) for frame in frames]
         self._transport.send(frames)
 
 
 class TapedStorage(StorageWrapper):
-    """A storage whose refusals are written down."""
+    """Storage wrapper that records rejected writes."""
 
     def __init__(self, storage: Storage, tape: Tape) -> None:
         super().__init__(storage)

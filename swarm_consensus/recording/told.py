@@ -1,4 +1,4 @@
-"""The decisions that a recorded robot told; a recording keeps them as text."""
+"""Parses the decisions that a recording stores as text."""
 
 from __future__ import annotations
 
@@ -7,16 +7,16 @@ import re
 
 from swarm_consensus.decision.types import Decision, Level, Status
 
-# A string, which stays as it is, or a member of an Enum with its number.
+# Matches a string literal, which is left unchanged, or an Enum member with its number.
 _STRING_OR_MEMBER = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<\w+\.\w+: (\d+)>""")
 _BEGIN = 'DecisionMade(decision='
 
 
 def decision_in(output: str) -> Decision | None:
     """
-    Return the decision in the text of an output; None: it is another output.
+    Parse the decision from an output's text; return None for other outputs.
 
-    :raises ValueError: it is no decision that this release knows.
+    :raises ValueError: if this release cannot parse the decision.
     """
     if not output.startswith(_BEGIN):
         return None

@@ -1,8 +1,8 @@
 """
-Values of the runtime as plain data and back: what msgpack can hold, and types by their names.
+Converts runtime values to and from msgpack-compatible data, with types stored by name.
 
-Only types that the runtime's own declarations name can come back: from a recording, which may be
-anybody's, no other class is ever made.
+Recordings are untrusted, so only types reachable from the runtime's own declarations are ever
+instantiated.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _PACKAGE = 'swarm_consensus.'
 
 
 class ValueFormError(ValueError):
-    """A value that has no plain form, or data that are none of a value; says which."""
+    """A value cannot be serialized or deserialized; the message gives the details."""
 
 
 def name_of(cls: type) -> str:
@@ -46,11 +46,11 @@ def _reachable(roots: Iterable[Any]) -> dict[str, type]:
 
 class Values:
     """
-    Knows the types that the roots name, in their fields and the fields of these.
+    Serializer for the root types and all types reachable through their fields.
 
     :param roots: types and unions of types.
-    :param former: names that types had in earlier recordings, with those that they have now.
-    :param former_packages: the same of the packages in which they are.
+    :param former: maps type names in earlier recordings to the current names.
+    :param former_packages: maps package names in earlier recordings to the current names.
     """
 
     def __init__(
@@ -72,7 +72,7 @@ class Values:
         """
         Return a value as plain data.
 
-        :raises ValueFormError: it, or something in it, is of no type that is known.
+        :raises ValueFormError: if the value is or contains an unknown type.
         """
         cls = type(value)
         if value is None or cls in (bool, int, float, str, bytes):
@@ -92,9 +92,9 @@ class Values:
 
     def value(self, data: Any) -> Any:
         """
-        Return the value in plain data; sequences come back as tuples.
+        Deserialize a value from plain data; sequences become tuples.
 
-        :raises ValueFormError: there is none in it.
+        :raises ValueFormError: if the data is invalid.
         """
         if isinstance(data, list):
             return tuple([self.value(each) for each in data])

@@ -1,10 +1,9 @@
 """
-Robots that are proved to have lied: two signed frames that contradict each other.
+Proofs of equivocation: two contradictory frames signed by the same robot.
 
-Whoever holds both frames can judge alike, so the proof is told to all, kept on disk, and told to
-the users. Where the operator says so the robot is excluded: this robot hears it no more at the
-level AGREED, where that is as if it had stopped, and the leader takes it out of the membership of
-the log.
+Any robot with both frames can verify the proof, so it is broadcast, persisted and reported to
+users. If the operator enables exclusion, this robot ignores the accused robot at level AGREED, as
+if it had crashed, and the leader removes it from the log membership.
 """
 
 from __future__ import annotations
@@ -29,13 +28,13 @@ from swarm_consensus.transport.frame import Frame
 from swarm_consensus.transport.signing import SignedFrame, Verifier
 
 KEY = 'accused/'
-# Ticks between two attempts of the leader to take a robot out of the membership.
+# Ticks between the leader's attempts to remove a robot from the membership.
 CHANGE_TICKS = 50
 
 
 @value
 class Accusation:
-    """Two frames of one robot that contradict each other."""
+    """Two contradictory frames from one robot."""
 
     first: SignedFrame
     second: SignedFrame
@@ -43,11 +42,11 @@ class Accusation:
 
 class Accusations:
     """
-    The proofs that this robot holds; one for each robot at most.
+    The equivocation proofs held by this robot, at most one per robot.
 
-    :param swarm: hash of the name of the swarm.
-    :param messages: decodes the batches of frames.
-    :param verifier: None: the swarm has no keys, and nothing can be proved.
+    :param swarm: hash of the swarm name.
+    :param messages: codec for the message batches in frames.
+    :param verifier: signature verifier; None if the swarm has no keys, so nothing can be proved.
     """
 
     def __init__(
@@ -69,30 +68,30 @@ class Accusations:
 
     @property
     def proofs(self) -> tuple[Accusation, ...]:
-        """Return all proofs, in order of the robots."""
+        """Return all proofs, sorted by robot name."""
         return tuple(self._proofs[robot] for robot in self.accused)
 
     @property
     def standing_hash(self) -> int:
-        """Return a hash of the robots that are accused, as of subjects."""
+        """Return a hash of the accused robots, computed as for subjects."""
         return reduce(xor, (standing_hash(f'{KEY}{robot}', 1) for robot in self._proofs), 0)
 
     @property
     def accused(self) -> tuple[str, ...]:
-        """Return the robots that are proved to have lied, sorted."""
+        """Return the sorted names of the robots proven to have lied."""
         return tuple(sorted(self._proofs))
 
     @property
     def excluded(self) -> tuple[str, ...]:
-        """Return the robots that this one hears no more."""
+        """Return the robots that this robot ignores."""
         return self.accused if self._config.agreed_exclude else ()
 
     def restore(self, accusation: Accusation) -> None:
-        """Take up a proof that was kept; it was judged before."""
+        """Restore a persisted proof without verifying it again."""
         self._note(accusation)
 
     def proof_of(self, found: Contradiction) -> Accusation | None:
-        """Return the proof of what the agreement has found."""
+        """Return the proof for a contradiction that the agreement detected."""
         first, second = found.first[1], found.second[1]
         if not isinstance(first, Frame) or not isinstance(second, Frame):
             return None
@@ -102,10 +101,10 @@ class Accusations:
         self, accuser: str, accusation: Accusation, outputs: list[Output]
     ) -> tuple[Record, Accusation] | None:
         """
-        Judge an accusation that another robot tells; returns what `accuse` does.
+        Verify an accusation from a peer; return the same as `accuse`.
 
-        To look into one costs as much as many frames. So who brings one that proves nothing, as no
-        honest robot does, is not listened to any more until the next boot.
+        Verification costs as much as many frames. An honest robot never sends an invalid proof, so
+        further accusations from a peer that does are ignored until the next boot.
         """
         robot = accusation.first.sender
         if accuser in self._discredited or robot in self._proofs or robot == self._config.robot:
@@ -119,13 +118,15 @@ class Accusations:
         self, accusation: Accusation, outputs: list[Output]
     ) -> tuple[Record, Accusation] | None:
         """
-        Judge an accusation.
+        Verify an accusation.
 
-        :returns: what to keep and to tell the others, where it is new and proves something.
+        :returns: the record to persist and the proof to broadcast, if the accusation is new and
+            valid.
         """
         robot = accusation.first.sender
         if robot in self._proofs or robot == self._config.robot:
-            # Against ourselves others judge; our own word would be worth nothing.
+            # Only peers evaluate accusations against this robot; its own verdict would be
+            # worthless.
             return None
         what = self._judge(accusation)
         if what is None:
@@ -146,7 +147,7 @@ class Accusations:
             self._agreement.mute(robot)
 
     def _judge(self, accusation: Accusation) -> str | None:
-        """Return what two frames prove against their sender; None: nothing."""
+        """Describe the contradiction between two frames, or return None if there is none."""
         frames = accusation.first, accusation.second
         robot = frames[0].sender
         if self._verifier is None or robot not in self._config.robots:
@@ -175,7 +176,7 @@ class Accusations:
         return None
 
     def exclude(self, raft: Raft, request_ids: RequestIds, now_ticks: int) -> None:
-        """Take a robot that lied out of the membership, where this robot leads and may."""
+        """Remove excluded robots from the membership if this robot is the leader and can."""
         if not self.excluded or raft.role is not Role.LEADER or now_ticks < self._next_change:
             return
         membership = raft.status().membership

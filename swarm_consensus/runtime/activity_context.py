@@ -1,9 +1,9 @@
 """
-One attempt of an activity, as its function sees it; the same on a robot and in a simulation.
+Context of one activity attempt; identical on a robot and in simulation.
 
-An activity is an ordinary function of (context, input). What it returns is its result, what it
-raises is its failure; both go into the history. It is asked to end through the context, and has to
-look there now and then: nobody can stop a thread that does not.
+An activity is an ordinary function of (context, input). Its return value is its result and an
+exception is its failure; both are recorded in the history. Cancellation is cooperative: the
+activity must poll the context, since a thread cannot be stopped from outside.
 """
 
 from __future__ import annotations
@@ -20,29 +20,29 @@ from swarm_consensus.runtime.mission_events import ActivityEnded, ActivityHeartb
 
 
 class ActivityCancelled(Exception):  # noqa: N818
-    """The activity ends because it was asked to."""
+    """Raised when the activity stops on a cancel request."""
 
 
 class OutcomeUnknown(Exception):  # noqa: N818
     """
-    The activity cannot know how far it came, as what did the work is gone.
+    The activity's progress is unknown because the component doing the work was lost.
 
-    Whether it is done again is what its mission says by `delivery`, as where a robot is gone.
+    The mission's `delivery` setting decides whether it is retried, as when a robot is lost.
     """
 
 
 class ActivityContext:
     """
-    What an activity knows of itself.
+    Context passed to a running activity.
 
-    :ivar mission: that it is done for.
-    :ivar robot: that does it.
-    :ivar attempt: which attempt this is, from 1.
-    :ivar token: the same for all attempts: hand it to whoever has the effect, so that it has it
-        once.
-    :ivar repeated: of an earlier attempt nobody knows how far it came.
-    :ivar details: what the last sign of life of an earlier attempt said; None: nothing.
-    :ivar stopped: names the stops of all robots that hold here now; '': none does.
+    :ivar mission: the mission that the activity belongs to.
+    :ivar robot: the robot that runs the activity.
+    :ivar attempt: attempt number, starting at 1.
+    :ivar token: idempotency key, equal for all attempts; pass it to the service that performs the
+        side effect.
+    :ivar repeated: whether the outcome of an earlier attempt is unknown.
+    :ivar details: details from the last heartbeat of an earlier attempt; None if there are none.
+    :ivar stopped: names of the fleet stops active on this robot; '' if there are none.
     """
 
     def __init__(self, job: ActivityJob, put: Callable[[Input], object], robot: str = '') -> None:
@@ -60,39 +60,39 @@ class ActivityContext:
 
     @property
     def cancelled(self) -> bool:
-        """Whether it is asked to end."""
+        """Whether cancellation was requested."""
         return self._stop.is_set()
 
     def wait(self, seconds: float) -> None:
         """
-        Wait, unless it is asked to end.
+        Sleep for `seconds` unless the activity is cancelled.
 
-        :raises ActivityCancelled: it is.
+        :raises ActivityCancelled: if cancellation was requested.
         """
         if self._stop.wait(seconds):
             raise ActivityCancelled(self._reason)
 
     def heartbeat(self, details: object = None) -> None:
         """
-        Give a sign of life, with how far it is; the next attempt is told.
+        Send a heartbeat with progress details, which the next attempt receives.
 
-        :raises ActivityCancelled: it is asked to end.
+        :raises ActivityCancelled: if cancellation was requested.
         """
         if self._stop.is_set():
             raise ActivityCancelled(self._reason)
         self.beat(details)
 
     def beat(self, details: object = None) -> None:
-        """Give a sign of life, also while it is ending because it was asked to."""
+        """Send a heartbeat, even after cancellation was requested."""
         self._put(ActivityHeartbeat(self._job.attempt, pack(details, 'the details')))
 
     def stop(self, reason: str) -> None:
-        """Ask it to end."""
+        """Request cancellation."""
         self._reason = reason
         self._stop.set()
 
     def run(self, registry: Registry) -> ActivityEnded:
-        """Call the activity with this context; returns how it ended."""
+        """Call the activity with this context and return its outcome."""
         job = self._job
         function: Any = registry.activity(job.name)
         try:
@@ -107,7 +107,7 @@ class ActivityContext:
             return ActivityEnded(
                 job.attempt, EndKind.UNKNOWN, kind='OutcomeUnknown', message=str(error)
             )
-        # The activity is the user's: whatever it raises is its failure, and is in the history.
+        # The activity is user code: any exception is recorded in the history as its failure.
         except BaseException as error:  # noqa: BLE001
             kind = error.kind if isinstance(error, MissionError) else type(error).__name__
             return ActivityEnded(job.attempt, EndKind.FAILED, kind=kind, message=str(error))

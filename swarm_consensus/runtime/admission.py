@@ -1,12 +1,12 @@
 """
-Where swarm.yaml and the log name different robots: what is wrong, and the command that mends it.
+Detects membership mismatches between swarm.yaml and the log and suggests a fix.
 
-The file says who may speak, the log who holds it, and only the swarm changes the log. So a robot
-that was added to the file must be let in, and one that was taken out must be let go; nobody can
-know whether that is wanted, so people are told what to type.
+The file lists the robots that may send, the log lists those that replicate it, and only the swarm
+can change the log. A robot added to or removed from the file must therefore also be added to or
+removed from the log. The change may be unintended, so the operator is shown the command to run.
 
-Robots may also have different files. Nobody hears a robot that its file does not name, and tells it
-so, because that robot hears all others and would look healthy.
+Robots may also have different files. A robot ignores a peer that is missing from its file and
+notifies it, because that peer still receives all frames and would appear healthy.
 """
 
 from __future__ import annotations
@@ -30,24 +30,24 @@ from swarm_consensus.runtime.membership_events import (
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 from swarm_consensus.runtime.subject_events import DecisionReadRequest, DecisionReadResponse
 
-# Robots of other files that are remembered by name; anybody may send frames under any.
+# Maximum number of unknown robots to track, since a sender can claim any name.
 STRANGERS_MAX = 16
 NAMED_MAX = 8
-# A swarm that begins finds a leader in far less, also on a bad radio.
+# A new swarm elects a leader in far less time, even on a poor radio link.
 UNANSWERED_NS = 10 * SECOND
-# A robot that is not heard cannot say that it has been told.
+# Resend interval of the notification, which an ignored robot cannot acknowledge.
 TELL_AGAIN_NS = 5 * SECOND
 
 
 @value
 class NotNamed:
-    """The swarm.yaml of the sender does not name this robot, so the sender does not hear it."""
+    """Notification that the sender ignores `robot`, which is missing from its swarm.yaml."""
 
     robot: str
 
 
 def difference(config: RuntimeConfig, status: RaftStatus) -> str:
-    """Return what is to be done as swarm.yaml and the log name different robots; '' for nothing."""
+    """Return advice if swarm.yaml and the log list different robots, otherwise ''."""
     if status.outside:
         command = members_command(config, status.outside, add=(config.robot,))
         return (
@@ -57,7 +57,7 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
     membership = status.membership
     if not status.last_index or membership.joint:
         return ''
-    # With `membership: open` no file has to name whoever holds the log.
+    # With `membership: open`, log members need not be listed in the file.
     expected = membership.robots if config.open_membership else config.robots
     gone = [robot for robot in membership.robots if robot not in expected]
     left = [robot for robot in membership.voters if robot in expected]
@@ -70,7 +70,7 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
         )
     missing = [robot for robot in config.robots if robot not in membership.robots]
     if status.role is not Role.LEADER or not (gone or missing):
-        # One robot is enough to say it.
+        # Only the leader needs to report this.
         return ''
     found = []
     if missing:
@@ -88,7 +88,7 @@ def _named(robots: Sequence[str]) -> str:
 
 
 def refusal(item: Input, reason: str) -> Output | None:
-    """Return the answer to a request that needs the log, where it cannot be served; else None."""
+    """Return a refusal if the request needs the log, otherwise None."""
     refused = Status.REFUSED
     if isinstance(item, DecisionReadRequest) and item.linearizable:
         return DecisionReadResponse(item.key, refused, reason, 0, '', ())
@@ -103,11 +103,11 @@ def refusal(item: Input, reason: str) -> Output | None:
 
 class Admission:
     """
-    Tells people once of each such difference.
+    Reports each membership mismatch to the operator once.
 
-    :param raft: of this robot.
-    :param members: whom it hears.
-    :param log_members: who takes part in the log.
+    :param raft: this robot's Raft instance.
+    :param members: tracker of the reachable peers.
+    :param log_members: the robots that take part in the log.
     """
 
     def __init__(
@@ -118,37 +118,39 @@ class Admission:
         self._members = members
         self._log_members = log_members
         self._told = ''
-        # By name: when each is to be told next that it is not heard.
+        # Next time to notify each unknown robot that it is ignored.
         self._strangers: dict[str, int] = {}
-        # Robots that do not hear this one, and the boot in which each said so: a file is read once.
+        # Peers that ignore this robot, with the boot that reported it; the file is read once per
+        # boot.
         self._deaf: dict[str, int] = {}
         self._untold: list[str] = []
-        # Since when enough robots are heard and none of them leads or answers; -1: it is not so.
+        # Time since which a majority has been reachable without a leader or a response; otherwise
+        # -1.
         self._unanswered_ns = -1
         self._outside = ''
 
     @property
     def outside(self) -> str:
-        """Return why this robot serves nothing that needs the log; '' where it does."""
-        # The swarm may have let this robot in since `look`.
+        """Return why this robot cannot serve requests that need the log, or '' if it can."""
+        # The swarm may have admitted this robot since the last `look`.
         return self._outside if self._outside and (self._raft.outside or self._cut_off()) else ''
 
     def stranger(self, robot: str) -> None:
-        """Take note that a robot speaks in this swarm which swarm.yaml does not name."""
+        """Record a frame from a robot that is not listed in swarm.yaml."""
         full = len(self._strangers) >= STRANGERS_MAX
         if robot not in self._strangers and not full and not self._config.open_membership:
             self._strangers[robot] = 0
             self._untold.append(robot)
 
     def message_to(self, robot: str, now_ns: int) -> NotNamed | None:
-        """Return what a stranger is to be told now, if it is time."""
+        """Return the notification for an unknown robot, if one is due."""
         if now_ns < self._strangers.get(robot, now_ns + 1):
             return None
         self._strangers[robot] = now_ns + TELL_AGAIN_NS
         return NotNamed(robot)
 
     def not_named(self, message: NotNamed, teller: str, incarnation: int) -> None:
-        """Take note that a robot does not hear this one."""
+        """Record that a peer ignores this robot."""
         if message.robot == self._config.robot:
             self._deaf[teller] = incarnation
 
@@ -160,7 +162,7 @@ class Admission:
         )
 
     def _cut_off(self) -> bool:
-        """Return whether too few voters hear this robot for it to reach a quorum."""
+        """Return whether too few voters accept this robot for it to reach a quorum."""
         deaf = self._not_heard_by()
         voters = self._raft.status().membership.voters if deaf else ()
         return bool(deaf) and sum(each not in deaf for each in voters) < majority(len(voters))
@@ -168,7 +170,7 @@ class Admission:
     def look(
         self, status: RaftStatus, alive: Sequence[str], now_ns: int, outputs: list[Output]
     ) -> str:
-        """Return what is to be done now, and tell it where it is new."""
+        """Return the current membership problem, and emit a notice if it is new."""
         guest = self._log_members.guest
         problem = '' if guest else difference(self._config, status)
         deaf = [robot for robot in self._not_heard_by() if robot in alive]
@@ -195,7 +197,7 @@ class Admission:
         return problem
 
     def _not_heard(self, by: Sequence[str]) -> str:
-        """Return what is to be done as the files of other robots do not name this one."""
+        """Return advice for when this robot is missing from its peers' swarm.yaml."""
         robot = self._config.robot
         names = ', '.join(by[:NAMED_MAX]) + (' and others' if len(by) > NAMED_MAX else '')
         if self._config.guest:

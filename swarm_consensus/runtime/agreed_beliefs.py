@@ -1,4 +1,4 @@
-"""What this robot believes about subjects of the level AGREED, and which beliefs count."""
+"""Storage and validation of this robot's beliefs about subjects at level AGREED."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.runtime.agreed_outcomes import BALLOT_OVERHEAD_BYTES
 from swarm_consensus.runtime.decision_coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.runtime.subject_events import BeliefSeen
 
-# Of the log-likelihoods in a ballot.
+# Maximum size of the log-likelihoods in a ballot.
 LABELS_BYTES_MAX = BALLOT_OVERHEAD_BYTES // 2
 
 
@@ -21,7 +21,7 @@ class Evidence:
     """
     The newest belief of this robot.
 
-    :param number: counts the beliefs of this robot about all subjects.
+    :param number: sequence number among this robot's beliefs about all subjects.
     """
 
     labels_hash: int
@@ -31,20 +31,20 @@ class Evidence:
 
     @property
     def best(self) -> int:
-        """Return the label that it favours."""
+        """Return the index of the most likely label."""
         return self.log_likelihood.index(max(self.log_likelihood))
 
 
 @dataclass(slots=True)
 class Belief:
     """
-    What this robot believes about a subject, and what became of its last words about it.
+    This robot's belief about a subject, and the outcome of its last epoch.
 
-    :ivar tried: number of the newest evidence that an epoch has heard without following it.
-    :ivar retry_ns: not to begin another epoch for it before.
-    :ivar met: label for which the evidence in the last epoch met the policy, where the rule counts
-        proposals only; '': none.
-    :ivar met_until_ns: what was met is proposed until then; afterwards it may no longer hold.
+    :ivar tried: number of the latest evidence that an epoch received but did not follow.
+    :ivar retry_ns: earliest time to start another epoch for the subject.
+    :ivar met: label whose evidence met the policy in the last epoch, if the rule counts only
+        proposals; '' if there is none.
+    :ivar met_until_ns: time until which `met` is proposed; after that it may be stale.
     """
 
     evidence: Evidence
@@ -58,21 +58,22 @@ class Beliefs:
     """
     The newest beliefs of this robot.
 
-    :param subjects_max: so many subjects are remembered; the one heard of longest ago goes first.
+    :param subjects_max: maximum number of subjects; the least recently updated one is evicted
+        first.
     """
 
     def __init__(self, subjects_max: int) -> None:
         self._subjects_max = subjects_max
-        # The subject heard of last at the end.
+        # Ordered from least to most recently updated.
         self._by_subject: OrderedDict[str, Belief] = OrderedDict()
         self._numbers = 0
 
     def get(self, subject: str) -> Belief | None:
-        """Return what this robot believes about a subject."""
+        """Return this robot's belief about a subject."""
         return self._by_subject.get(subject)
 
     def take(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> Belief:
-        """Take in a newer belief; returns what this robot now believes."""
+        """Store a newer belief and return the subject's updated entry."""
         self._numbers += 1
         labels_hash = belief.labels_hash or policy.labels_hash
         evidence = Evidence(labels_hash, belief.log_likelihood, born_ns, self._numbers)
@@ -85,7 +86,7 @@ class Beliefs:
 
 
 def belief_problem(belief: BeliefSeen, policy: Policy) -> str:
-    """Return why a belief can never count; '' if it can."""
+    """Return why a belief is invalid, or '' if it is valid."""
     if len(belief.subject) > SUBJECT_CHARACTERS_MAX:
         return 'SUBJECT_TOO_LONG'
     if belief.labels_hash not in (0, policy.labels_hash):

@@ -1,8 +1,8 @@
 """
-What the agreement wants done (protocols/agreement/effects.py): kept on disk, sent, judged and told.
+Executes the agreement's effects (protocols/agreement/effects.py): persist, send, evaluate, publish.
 
-Nothing leaves before it is on disk. While the disk is full nothing of this level happens here: to
-the others this robot is as one that has stopped, and it goes on where it was when there is room.
+Messages are sent only after they are persisted. While the disk is full, this level is paused: the
+robot appears crashed to its peers and resumes once space is available.
 """
 
 from __future__ import annotations
@@ -34,18 +34,18 @@ from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.threshold_coin import ThresholdCoin
 
 PIECE_BYTES_MAX = 8192
-# How long a robot waits for more of the same to say, unless it has heard from all. Robots speak at
-# nearly the same time, and each frame costs its signature and one check of it at every other robot.
+# How long a robot waits to batch similar messages, unless all peers have been heard from. Robots
+# send at nearly the same time, and each frame costs one signature plus one verification per peer.
 LINGER_NS = 1_000_000
-# Where so many epochs are under way, what they have to say goes together, and waits longer for it:
-# as long again for each so many more, up to so many times.
+# With this many epochs in progress, their messages are batched. The linger time grows by LINGER_NS
+# per EPOCHS_TOGETHER epochs, up to LINGER_FACTOR_MAX times.
 EPOCHS_TOGETHER = 8
 LINGER_FACTOR_MAX = 5
-# Most ticks that are made up for after a pause; the timers of this level lose nothing by it.
+# Maximum number of ticks to catch up on after a pause; the timers of this level need no more.
 TICKS_MAX = 8
-# Ticks that count as one while what is said waits for the byte budget.
+# Number of ticks that count as one while messages wait for the byte budget.
 WAITING_TICKS = 32
-# Signs of life of a robot whose subjects stand otherwise before this one looks again, at most.
+# Maximum number of heartbeats with a different state hash before this robot resynchronizes.
 PATIENCE_MAX = 16
 
 AGREEMENT_MESSAGES = (*MESSAGE_TYPES, Accusation)
@@ -53,14 +53,14 @@ AGREEMENT_MESSAGES = (*MESSAGE_TYPES, Accusation)
 
 def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
     """
-    Return the settings of the agreement.
+    Return the agreement configuration.
 
-    :param lost: whether what this robot said before is lost.
+    :param lost: whether the records of this robot's earlier messages were lost.
     """
     frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
     return AgreementConfig(
         robot=config.robot,
-        # A guest has a place of its own in an agreement that nobody holds.
+        # A guest gets its own slot in an agreement that never runs.
         robots=config.robots + ((config.robot,) if config.guest else ()),
         faults_max=config.agreed_faults,
         lies=config.agreed_lies,
@@ -80,10 +80,10 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
 @dataclass(slots=True)
 class _Differing:
     """
-    A peer at which the subjects stand otherwise than here.
+    Backoff state for a peer whose subject state differs from ours.
 
-    :ivar signs: of life that said so since this robot last looked what it has missed.
-    :ivar patience: how many there must be before it looks again.
+    :ivar signs: number of differing heartbeats since the last resynchronization.
+    :ivar patience: number of differing heartbeats that triggers the next resynchronization.
     """
 
     signs: int = 0
@@ -92,7 +92,7 @@ class _Differing:
 
 class AgreedFeature(Feature):
     """
-    The work of one robot at the level AGREED.
+    Runtime feature that runs level AGREED on one robot.
 
     :ivar used: whether any subject is decided at this level.
     """
@@ -136,11 +136,12 @@ class AgreedFeature(Feature):
         self._tell: list[tuple[Accusation, tuple[str, ...]]] = []
         self._held: Effects | None = None
         self._ticks = 0
-        # What was decided before the reboot is told again: who listens now has not heard it.
+        # Republish the decisions from before the reboot, which current subscribers have not
+        # received.
         self._restored = [DecisionMade(decision) for decision in self.subjects.in_force()]
-        # When the oldest of what waits for company was said; -1: nothing waits.
+        # Creation time of the oldest message waiting to be batched; -1 if there is none.
         self._said_ns = -1
-        # A swarm that decides nothing at this level says nothing about it either.
+        # A swarm with no policy at this level sends no messages for it.
         wanted = any(policy.level is Level.AGREED for policy in config.policies)
         self.used = wanted and not config.guest
         self.dormant = not wanted and not proofs
@@ -151,25 +152,25 @@ class AgreedFeature(Feature):
 
     @property
     def held(self) -> bool:
-        """Return whether the disk is full and this level stands still here."""
+        """Return whether this level is paused because the disk is full."""
         return self._held is not None
 
     @property
     def idle(self) -> bool:
-        """Return whether nothing is due by time alone."""
+        """Return whether no timer is pending."""
         return self._held is None and self.agreement.idle and not self.subjects.open
 
     @property
     def standing_hash(self) -> int:
-        """Return a hash of all that robots of this level come to have in common."""
+        """Return a hash of the state on which the robots converge at this level."""
         return self.agreement.standing_hash ^ self.accusations.standing_hash
 
     def dropped(self) -> dict[str, int]:
-        """Return how many messages were not taken in, by the reason."""
+        """Return the number of dropped messages by reason."""
         return {f'AGREEMENT_{name}': count for name, count in self.agreement.dropped.items()}
 
     def status(self) -> dict[str, Any]:
-        """Return how agreement stands."""
+        """Return the status fields of the agreement."""
         return {
             'agreed_quorum_size': self.agreement.config.thresholds.heard,
             'agreed_open': self.agreement.under_way,
@@ -177,13 +178,13 @@ class AgreedFeature(Feature):
         }
 
     def look_around(self) -> None:
-        """Look what happened meanwhile: this robot or another one was away."""
+        """Resynchronize after this robot or a peer was disconnected."""
         if self.used:
             self.agreement.returned()
 
     @property
     def due_ns(self) -> int | None:
-        """Return when what waits for company has to leave; None: nothing, or it could not."""
+        """Return when the pending batch must be sent; None if it is empty or blocked."""
         if self._said_ns < 0 or self.held or self._queued:
             return None
         return self._said_ns + self._linger_ns
@@ -191,9 +192,9 @@ class AgreedFeature(Feature):
     @property
     def _queued(self) -> bool:
         """
-        Return whether words of this level wait for the byte budget.
+        Return whether messages of this level are waiting for the byte budget.
 
-        What is said meanwhile waits where it can still share a message with what comes next.
+        New messages are held back meanwhile, so that they can be merged with later ones.
         """
         return self._sender.waits(TrafficClass.AGREEMENT)
 
@@ -204,11 +205,11 @@ class AgreedFeature(Feature):
 
     def compare(self, peer: str, standing: int) -> None:
         """
-        Compare how the subjects stand at a peer, as its signs of life say.
+        Compare the state hash in a peer's heartbeat with ours.
 
-        What was said once is not said again without end, so a robot that heard nothing of an epoch
-        would not know that it has missed one; nor of a proof that somebody has lied. The longer two
-        robots differ the seldomer this one looks: a busy swarm always differs, and a liar may.
+        Messages are not retransmitted forever, so without this check a robot could miss an epoch or
+        an equivocation proof without noticing. Resynchronization backs off while the difference
+        persists: a busy swarm always differs, and a faulty robot may.
         """
         if not self.used:
             return
@@ -230,7 +231,7 @@ class AgreedFeature(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take in a message of this level."""
+        """Process a message of this level."""
         sender, frame = receipt.sender, receipt.frame
         if self._held is not None or not self.used:
             return
@@ -249,10 +250,10 @@ class AgreedFeature(Feature):
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
-        Let ticks pass.
+        Advance the timers by `ticks`.
 
-        While what this level says has to wait for the byte budget nobody can have answered it, so
-        the timers after which it is said again go slower.
+        Retransmission timers run slower while messages wait for the byte budget, since no peer can
+        have answered yet.
         """
         before = self._ticks
         self._ticks += ticks
@@ -264,11 +265,11 @@ class AgreedFeature(Feature):
         self.accusations.exclude(self._raft, self._request_ids, self._ticks)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 unless nothing is due by time alone."""
+        """Return 1 if a timer is pending, otherwise NEVER."""
         return NEVER if self.idle else 1
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Say what there is to say at this level, and carry out what comes of it."""
+        """Evaluate the subjects of this level and execute the resulting effects."""
         if not self.used:
             return
         self._carry_out(now_ns, outputs)
@@ -285,7 +286,7 @@ class AgreedFeature(Feature):
             room = self._sender.room(TrafficClass.AGREEMENT)
             subjects.judge(looked_at, now_ns, alive, outputs, room)
             self._carry_out(now_ns, outputs)
-            # What has ended may let the next epoch begin.
+            # A finished epoch may allow the next one to start.
             looked_at = subjects.take_news()
         has_quorum = subjects.has_quorum(alive)
         for subject in waited_for:
@@ -294,11 +295,11 @@ class AgreedFeature(Feature):
                 self._requests.progress(subject, view, has_quorum, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the requests whose deadline has passed."""
+        """Expire the requests whose deadline has passed."""
         self.subjects.expire(now_ns, self._members.named_alive(now_ns), outputs)
 
     def _carry_out(self, now_ns: int, outputs: list[Output]) -> None:
-        """Carry out what the agreement wants, in the order that its effects ask for."""
+        """Execute the agreement's effects in the required order."""
         if self._restored:
             before = len(outputs)
             outputs += self._restored
@@ -320,7 +321,7 @@ class AgreedFeature(Feature):
                 return
             sends: Iterable[Send] = effects.send
             if self._sender.budgeted:
-                # Who hears that an epoch has begun begins it, too: it is to have our input by then.
+                # A peer joins an epoch as soon as it learns of it, so send our input first.
                 sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
             for send in sends:
                 self._sender.offer(send.message, send.to)
@@ -341,14 +342,14 @@ class AgreedFeature(Feature):
                     self._note_proof(self.accusations.accuse(proof, outputs))
 
     def _write(self, effects: Effects, outputs: list[Output]) -> bool:
-        """Make what is said durable; returns whether it is."""
+        """Persist the pending records and return whether that succeeded."""
         records = [
             Record(key, None if kept is None else RECORDS.encode(kept))
             for key, kept in effects.keep
         ]
         records += self._records
         if self._lost and not self.agreement.recovering:
-            # All that was lost is over.
+            # Recovery from the lost records is complete.
             records.append(Record(RECORDS_LOST_KEY, None))
         if records:
             try:
@@ -366,14 +367,14 @@ class AgreedFeature(Feature):
         return True
 
     def _tell_waiting(self, outputs: list[Output], before: int) -> None:
-        """Answer those who wait for a decision that was just made."""
+        """Respond to the requests that wait for the decisions just made."""
         for output in outputs[before:]:
             if isinstance(output, DecisionMade):
                 self._requests.decided(output.decision, outputs)
 
 
 def _evades_proof(message: Message, frame: Frame | None) -> bool:
-    """Return whether a message came in a frame too large to be shown to others with another."""
+    """Return whether a message arrived in a frame too large to be used in a proof."""
     return (
         isinstance(message, (Piece, Statement))
         and frame is not None

@@ -1,4 +1,4 @@
-"""What the ballots of an epoch of the level AGREED decide, alike at every robot."""
+"""Deterministic evaluation of an epoch's ballots at level AGREED."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ from swarm_consensus.runtime.audit_events import Vote
 
 class BallotJudge:
     """
-    Judges ballots by the rule of their subject.
+    Evaluates ballots according to their subject's rule.
 
-    :param robots: sorted, as vectors are.
-    :param weights: of their evidence.
-    :param value_bytes_max: a ballot with a longer value is none.
+    :param robots: robot names, sorted in vector order.
+    :param weights: evidence weight of each robot.
+    :param value_bytes_max: maximum value size; a ballot with a larger value is invalid.
     """
 
     def __init__(
@@ -36,11 +36,11 @@ class BallotJudge:
         self._value_bytes_max = value_bytes_max
 
     def ballot(self, value: bytes) -> Ballot | None:
-        """Return the ballot in an input; None: there is none."""
+        """Decode the ballot in an input, or return None if it is invalid."""
         return ballot_of(value, self._value_bytes_max)
 
     def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> Outcome:
-        """Return what some ballots say, however few they are."""
+        """Return the provisional outcome of some ballots, ignoring the quorum."""
         easy = replace(policy, quorum=1, confidence=0.0, support=1)
         return judge(easy, self._robots, self._weights, 0, False, dict(ballots), None, 1)
 
@@ -72,11 +72,11 @@ class BallotJudge:
         self, policy: Policy, ballots: dict[str, Ballot | None], before: Outcome, outcome: Outcome
     ) -> str:
         """
-        Return the label for which evidence met the policy without being counted; '': none.
+        Return the label whose uncounted evidence met the policy, or '' if there is none.
 
-        With `revise: never` the rule, which is the same for ever at all robots, counts proposals
-        only once there is an answer. One of LOW_CONFIDENCE gives way all the same: the robots
-        propose in the next epoch what their evidence has said in this one.
+        With `revise: never`, the rule counts only proposals once there is an answer, and the rule
+        must stay identical on all robots forever. To replace a LOW_CONFIDENCE answer, the robots
+        therefore propose in the next epoch the label that their evidence supported in this one.
         """
         if policy.revise or outcome.decided_status is not Status.LOW_CONFIDENCE:
             return ''

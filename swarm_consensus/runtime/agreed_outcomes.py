@@ -1,8 +1,8 @@
 """
-From what robots put into an epoch to its outcome as it travels, the same at every robot.
+Deterministic, size-limited conversion of an epoch's inputs to its serialized outcome.
 
-Robots that lie may put in what no honest one would, and a user's rule may return anything. Neither
-may make an outcome that does not fit on the wire.
+Byzantine robots may submit arbitrary inputs, and a user's rule may return anything. Neither must
+produce an outcome that is too large to send.
 """
 
 from __future__ import annotations
@@ -15,18 +15,18 @@ from swarm_consensus.decision.types import Status
 from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.transport.errors import MalformedError
 
-# What an outcome may take on the wire beside the value decided.
+# Maximum serialized size of an outcome, excluding the decided value.
 OUTCOME_OVERHEAD_BYTES = 12_000
-# What a ballot may take beside the value proposed: some hundred labels.
+# Maximum size of a ballot, excluding the proposed value: enough for several hundred labels.
 BALLOT_OVERHEAD_BYTES = 10_000
-# Longer request ids are no use to honest robots: an outcome has to name those of all.
+# Request ids are limited because an outcome must list those of all robots.
 REQUEST_ID_BYTES_MAX = 100
-# Of a reason, where there is room for no more.
+# Length to which the reason is truncated if the outcome is too large.
 _SHORT_REASON_CHARACTERS = 100
 
 
 def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | None:
-    """Return the ballot in an input; None: it is none, or its value is longer than any may be."""
+    """Decode a ballot; return None if it is malformed or its value is too large."""
     try:
         ballot = BALLOTS.decode(data)
     except MalformedError:
@@ -36,9 +36,9 @@ def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | None:
 
 def within_bounds(outcome: Outcome, before: Outcome, value_bytes_max: int) -> Outcome:
     """
-    Return an outcome, or where a user's rule has made its value too long that nothing was decided.
+    Return the outcome, or an UNDECIDED one if a user's rule produced too large a value.
 
-    :param before: the one of the epoch before.
+    :param before: outcome of the previous epoch.
     """
     size = len(outcome.value)
     if size <= value_bytes_max or outcome.decided_epoch != outcome.epoch:
@@ -54,7 +54,7 @@ def within_bounds(outcome: Outcome, before: Outcome, value_bytes_max: int) -> Ou
 
 
 def encode_outcome(outcome: Outcome, bytes_max: int) -> bytes:
-    """Return an outcome as it travels; words give way where it is too long, the longest first."""
+    """Serialize an outcome; if it is too large, drop text, longest first."""
     data = b''
     for shorter in _shorter(outcome):
         data = OUTCOMES.encode(shorter)
@@ -71,7 +71,7 @@ def _shorter(outcome: Outcome) -> Iterator[Outcome]:
     yield outcome
     outcome = replace(outcome, reason=outcome.reason[:_SHORT_REASON_CHARACTERS])
     yield outcome
-    # A liar cannot take the room in which honest robots find theirs.
+    # Drop oversized ids so that a Byzantine robot cannot crowd out honest requests.
     honest = [
         end for end in outcome.requests if len(end.request_id.encode()) <= REQUEST_ID_BYTES_MAX
     ]

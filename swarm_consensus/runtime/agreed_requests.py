@@ -1,9 +1,9 @@
 """
-Who waits for what at the level AGREED, and how each request ends.
+Tracks pending requests at level AGREED and their responses.
 
-A request id is known to one boot of one robot. Repeated there, a request is one with the first: it
-waits for the same end, and is told the same after it. What is told is certain, but for UNKNOWN and
-NO_QUORUM: then the ballot may have left, and it counts when the epoch that it is in ends.
+A request id is scoped to one boot of one robot. A retry there is merged with the original request
+and gets the same response, even after completion. Responses are final except for UNKNOWN and
+NO_QUORUM: the ballot may then have been sent, and it takes effect when its epoch ends.
 """
 
 from __future__ import annotations
@@ -26,9 +26,9 @@ from swarm_consensus.runtime.subject_events import (
 from swarm_consensus.runtime.wire import BALLOTS
 from swarm_consensus.transport.errors import EncodeError
 
-# Requests of users that wait at one robot; one more is refused.
+# Maximum number of pending user requests per robot; further requests are refused.
 WAITING_MAX = 4096
-# Answers that are kept for requests that come again.
+# Maximum number of responses cached for retries.
 ANSWERS_MAX = 1024
 MAY_YET = 'it may yet be decided'
 TOO_MANY = 'too many requests wait at this robot; try again later'
@@ -36,16 +36,16 @@ TOO_MANY = 'too many requests wait at this robot; try again later'
 
 class AgreedRequests:
     """
-    The requests of one robot.
+    Pending AGREED requests of one robot.
 
-    :param robot: its name.
-    :param session: begins the request ids of this boot, which no other robot or boot uses.
+    :param robot: name of the robot.
+    :param session: prefix of generated request ids, unique to this robot and boot.
     """
 
     def __init__(self, robot: str, session: str) -> None:
         self._robot = robot
         self._session = session
-        # Ends of requests with the subject of each, and the subjects of those without an end.
+        # Subject and result of each finished request, and subject of each pending one.
         self._answers: OrderedDict[str, tuple[str, Decision]] = OrderedDict()
         self._under_way: dict[str, str] = {}
         self._waiting = 0
@@ -61,9 +61,9 @@ class AgreedRequests:
         outputs: list[Output],
     ) -> None:
         """
-        Take in a proposal, or answer it at once.
+        Accept a proposal, or respond to it immediately.
 
-        :param subject_of: returns its subject; None: there is no room for it.
+        :param subject_of: returns the proposal's subject, or None if too many subjects are open.
         """
         if request.request_id and self._is_ended(request, outputs):
             return
@@ -88,7 +88,7 @@ class AgreedRequests:
         self._waiting += 1
 
     def _is_ended(self, request: ProposeRequest, outputs: list[Output]) -> bool:
-        """Answer a request whose id was used before for one that has ended, or for another."""
+        """Respond if the request id has already finished or belongs to another subject."""
         ended = self._answers.get(request.request_id)
         subject = self._under_way.get(request.request_id) if ended is None else ended[0]
         if subject not in (None, request.subject):
@@ -111,19 +111,19 @@ class AgreedRequests:
         outputs: list[Output],
     ) -> None:
         """
-        Take note of the outcome of the epoch that a proposal was in.
+        Process the outcome of the epoch that contained a proposal.
 
-        :param retry_ns: when it is to be put in again where too few stood behind it.
+        :param retry_ns: time to retry the proposal if it had too little support.
         """
         proposal = agreed.proposals[request_id]
         end = outcome.end_of(self._robot, request_id)
         if end is not None and end.status is not Status.UNDECIDED:
             self._end(agreed, request_id, answer(subject, outcome, end), now_ns, outputs)
         elif not proposal.waiting:
-            # It was given up, and now it is certain that it has done nothing.
+            # The request timed out, and is now known to have had no effect.
             self._forget(agreed, request_id)
         else:
-            # It was not in, or too few stood behind it: once more, while there is time.
+            # The ballot was left out or had too little support: retry until the deadline.
             proposal.epoch = 0
             if end is not None:
                 proposal.reason = end.reason or outcome.reason
@@ -139,9 +139,9 @@ class AgreedRequests:
         outputs: list[Output],
     ) -> None:
         """
-        Take note that the epoch that a proposal was in has ended without this robot.
+        Handle a proposal whose epoch ended without this robot.
 
-        :param outcome: of a later one.
+        :param outcome: outcome of a later epoch.
         """
         found = in_force(subject, outcome)
         if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
@@ -160,7 +160,7 @@ class AgreedRequests:
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """End a request for good: whoever asks again is told the same."""
+        """Finish a request and cache its response for retries."""
         proposal = agreed.proposals[request_id]
         self._tell(proposal, decision, now_ns, outputs)
         subject = self._forget(agreed, request_id)
@@ -172,7 +172,7 @@ class AgreedRequests:
     def _tell(
         self, proposal: Proposal, decision: Decision, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Answer those who wait for a proposal, each with its own latency."""
+        """Respond to each caller waiting for a proposal, with that caller's latency."""
         for request, asked_ns in proposal.waiting:
             self._waiting -= 1
             told = replace(decision, subject=request.subject, latency_s=(now_ns - asked_ns) * 1e-9)
@@ -180,7 +180,7 @@ class AgreedRequests:
         proposal.waiting.clear()
 
     def _forget(self, agreed: AgreedSubject, request_id: str) -> str:
-        """Forget a proposal that is in no epoch any more; returns its subject."""
+        """Remove a proposal that is no longer in an epoch and return its subject."""
         del agreed.proposals[request_id]
         return self._under_way.pop(request_id)
 
@@ -193,7 +193,7 @@ class AgreedRequests:
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take in a linearizable read, or refuse it; `subject_of` as for `propose`."""
+        """Accept or refuse a linearizable read; see `propose` for `subject_of`."""
         agreed = None if self._waiting >= WAITING_MAX else subject_of()
         if agreed is None:
             outputs.append(DecisionReadResponse(request.key, Status.REFUSED, TOO_MANY, 0, '', ()))
@@ -205,10 +205,10 @@ class AgreedRequests:
         self, agreed: AgreedSubject, number: int, found: Decision | None, outputs: list[Output]
     ) -> None:
         """
-        Answer the reads that began before a ballot of ours was put in, which an epoch has heard.
+        Answer the reads that started before we submitted a ballot that an epoch included.
 
-        :param number: of the ballot.
-        :param found: the decision in force after that epoch.
+        :param number: sequence number of the ballot.
+        :param found: the current decision after that epoch.
         """
         waiting, agreed.reads = agreed.reads, []
         for read in waiting:
@@ -224,9 +224,9 @@ class AgreedRequests:
         self, agreed: AgreedSubject, now_ns: int, lacking: str, outputs: list[Output]
     ) -> None:
         """
-        End the requests whose deadline has passed; the epochs that they are in go on.
+        Expire the requests whose deadline has passed; their epochs continue.
 
-        :param lacking: why no epoch can end now; '' where one can.
+        :param lacking: why no epoch can finish now; '' if one can.
         """
         for request_id, proposal in tuple(agreed.proposals.items()):
             if proposal.waiting and proposal.deadline_ns <= now_ns:
@@ -248,7 +248,7 @@ class AgreedRequests:
 
 
 def read_answer(request: DecisionReadRequest, found: Decision | None) -> DecisionReadResponse:
-    """Return the answer to a read that found a decision, or none."""
+    """Build the response to a read, with or without a decision."""
     decisions = () if found is None else (found,)
     return DecisionReadResponse(request.key, Status.DECIDED, '', 0, '', decisions)
 
@@ -268,7 +268,7 @@ def _ballot(request: ProposeRequest) -> Ballot:
 
 
 def _objection(request: ProposeRequest) -> str:
-    """Return why a proposal cannot be put into an epoch; '' where it can."""
+    """Return why a proposal is invalid, or '' if it is valid."""
     if len(request.request_id.encode()) > REQUEST_ID_BYTES_MAX:
         return f'the request id has more than {REQUEST_ID_BYTES_MAX} bytes'
     if not request.choice and not request.value:
@@ -281,10 +281,10 @@ def _objection(request: ProposeRequest) -> str:
 
 
 def _too_late(proposal: Proposal, lacking: str) -> Decision:
-    """Return what is told of a proposal whose deadline has passed."""
+    """Return the response to a proposal whose deadline has passed."""
     status = Status.NO_QUORUM if lacking else Status.UNKNOWN
     if proposal.epoch:
-        # Its ballot has left, so it counts once so many robots are heard again.
+        # The ballot was already sent, so it takes effect once a quorum is reachable again.
         reason = f'{lacking or "the deadline passed before the outcome was known"}; {MAY_YET}'
         return no_answer('', Level.AGREED, status, reason)
     if lacking:
@@ -294,7 +294,7 @@ def _too_late(proposal: Proposal, lacking: str) -> Decision:
 
 
 def _is_its_decision(ballot: Ballot, found: Decision) -> bool:
-    """Return whether what is in force is what a ballot proposed, on top of what it expected."""
+    """Return whether the current decision matches a ballot and its expected revision."""
     before = ballot.expected_revision
     return (ballot.choice, ballot.value) == (found.choice, found.value) and (
         before in (ANY_REVISION, found.revision - 1)

@@ -1,7 +1,7 @@
 """
-One subject of the level AGREED at one robot: what it has to say, and who waits for what.
+State of one AGREED subject on one robot: its inputs and pending requests.
 
-The rules of when to speak are here; `agreed_subjects.py` has all subjects, and talks with the
+This module decides when to submit a ballot; `agreed_subjects.py` manages all subjects and calls the
 agreement.
 """
 
@@ -20,15 +20,15 @@ from swarm_consensus.runtime.subject_events import DecisionReadRequest, ProposeR
 @dataclass(slots=True)
 class Proposal:
     """
-    What somebody at this robot wants decided, until its end is known.
+    A local proposal whose outcome is not known yet.
 
-    :ivar deadline_ns: of the one who waits longest.
-    :ivar waiting: who asked for it and when; the same request id may be asked for twice. Nobody
-        any more: the deadline has passed, and the epoch that it is in has not ended.
-    :ivar named: its request id was given by who asked.
-    :ivar epoch: in which it is now; 0: in none.
-    :ivar due_ns: not to be put in before.
-    :ivar reason: why the last epoch that it was in decided nothing.
+    :ivar deadline_ns: latest deadline among the waiting callers.
+    :ivar waiting: waiting requests and their arrival times; several may share a request id. Empty
+        if the deadline passed before the proposal's epoch ended.
+    :ivar named: whether the caller supplied the request id.
+    :ivar epoch: epoch that contains the proposal; 0 if there is none.
+    :ivar due_ns: earliest time to submit the proposal.
+    :ivar reason: why the proposal's last epoch was undecided.
     """
 
     ballot: Ballot
@@ -43,11 +43,11 @@ class Proposal:
 @value
 class OwnBallot:
     """
-    A ballot of this robot under way.
+    An in-flight ballot of this robot.
 
-    :param number: counts the ballots of this robot on this subject.
-    :param request_id: of the proposal in it; '': none.
-    :param evidence: number of the evidence in it; 0: none.
+    :param number: sequence number among this robot's ballots for the subject.
+    :param request_id: id of the proposal in the ballot; '' if there is none.
+    :param evidence: number of the evidence in the ballot; 0 if there is none.
     """
 
     number: int
@@ -58,7 +58,7 @@ class OwnBallot:
 
 @dataclass(slots=True)
 class Read:
-    """A linearizable read: it waits for the end of a ballot that was put in after it began."""
+    """A linearizable read, which waits for the outcome of a ballot submitted after it."""
 
     request: DecisionReadRequest
     deadline_ns: int
@@ -68,14 +68,14 @@ class Read:
 @dataclass(slots=True)
 class AgreedSubject:
     """
-    A subject in which something is open at this robot.
+    A subject with pending work on this robot.
 
-    :ivar belief: None where this robot has not seen anything of it.
-    :ivar first_ns: when the evidence of the round began, here; None: no round is open.
-    :ivar opened: when each instance was heard of that still lacks our input, by epoch.
-    :ivar mine: our ballots under way, by epoch.
-    :ivar reason: why the last epoch decided nothing.
-    :ivar put_ns: when this robot last put an input in.
+    :ivar belief: this robot's belief; None if it has not observed the subject.
+    :ivar first_ns: local time of the round's first evidence; None if no round is open.
+    :ivar opened: time at which we learned of each epoch that still lacks our input.
+    :ivar mine: our in-flight ballots, by epoch.
+    :ivar reason: why the last epoch was undecided.
+    :ivar put_ns: when this robot last submitted an input.
     """
 
     policy: Policy
@@ -92,15 +92,15 @@ class AgreedSubject:
 
     @property
     def idle(self) -> bool:
-        """Whether nothing is open here."""
+        """Whether the subject has no pending work."""
         return not (
             self.proposals or self.reads or self.opened or self.mine or self.first_ns is not None
         )
 
-    # -- what there is to say -------------------------------------------------------------------
+    # -- ballots -----------------------------------------------------------------------------------
 
     def fresh(self, now_ns: int, outcome: Outcome) -> Evidence | None:
-        """Return the evidence that counts now."""
+        """Return the currently valid evidence, if any."""
         limit_ns = self.policy.evidence_age_max_ns
         if self.belief is None or is_final(self.policy, outcome):
             return None
@@ -108,19 +108,20 @@ class AgreedSubject:
         return None if limit_ns and now_ns - evidence.born_ns > limit_ns else evidence
 
     def late(self, now_ns: int) -> bool:
-        """Return whether the deadline of the round has passed here."""
+        """Return whether the round's deadline has passed on this robot."""
         return self.first_ns is not None and now_ns - self.first_ns >= self.policy.deadline_ns
 
     def next_proposal(self) -> Proposal | None:
-        """Return the proposal to put in next, be it due or not."""
+        """Return the next proposal to submit, even if it is not due yet."""
         waiting = [proposal for proposal in self.proposals.values() if not proposal.epoch]
         return min(waiting, key=lambda proposal: proposal.due_ns, default=None)
 
     def wants_epoch(self, now_ns: int, outcome: Outcome, has_quorum: bool) -> bool:
         """
-        Return whether this robot has something to say that is in no epoch yet.
+        Return whether this robot has input that is not in an epoch yet.
 
-        :param has_quorum: whether enough robots are heard to end an epoch; evidence waits for it.
+        :param has_quorum: whether enough robots are reachable to finish an epoch; evidence is held
+            back until then.
         """
         proposal = self.next_proposal()
         if proposal is not None and proposal.due_ns <= now_ns:
@@ -137,20 +138,20 @@ class AgreedSubject:
         return bool(new) and now_ns >= self.belief.retry_ns
 
     def _met(self, now_ns: int) -> str:
-        """Return the label for which the evidence of the swarm has met the policy; '': none."""
+        """Return the label for which the swarm's evidence met the policy, or ''."""
         belief = self.belief
         return belief.met if belief is not None and now_ns < belief.met_until_ns else ''
 
     def confirms(self, outcome: Outcome) -> bool:
-        """Return whether the evidence favours what is in force, and could not make it firmer."""
+        """Return whether the evidence only confirms the current, already firm decision."""
         if self.belief is None or outcome.decided_status is not Status.DECIDED:
             return False
         return self.policy.labels[self.belief.evidence.best] == outcome.choice
 
     def ballot(self, now_ns: int, outcome: Outcome) -> tuple[Ballot, OwnBallot]:
-        """Return what this robot says now, be it nothing, and a note of it."""
+        """Build this robot's next ballot, possibly empty, and its tracking record."""
         evidence = self.fresh(now_ns, outcome)
-        # One that waits to be tried again goes along with whatever there is to say.
+        # A proposal awaiting a retry is piggybacked on any ballot.
         proposal = self.next_proposal()
         late = self.late(now_ns)
         said = Ballot() if proposal is None else proposal.ballot
@@ -170,15 +171,15 @@ class AgreedSubject:
         )
         return said, mine
 
-    # -- how it ends ----------------------------------------------------------------------------
+    # -- end of a round ----------------------------------------------------------------------------
 
     def close_round(self) -> None:
-        """End the round; a new belief begins another."""
+        """Close the round; a new belief opens another."""
         self.first_ns = None
         self.said_no_quorum = False
         self.reason = ''
 
 
 def is_final(policy: Policy, outcome: Outcome) -> bool:
-    """Return whether no evidence can change what is in force after an epoch."""
+    """Return whether evidence can no longer change the decision after an epoch."""
     return outcome.decided_status is Status.DECIDED and not policy.revise

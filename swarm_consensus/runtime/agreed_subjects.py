@@ -1,14 +1,14 @@
 """
-The level AGREED at one robot: from beliefs and requests to ballots, and from epochs to decisions.
+Level AGREED on one robot: turns beliefs and requests into ballots, and epochs into decisions.
 
-A robot with evidence or a proposal puts its ballot into the next epoch of the subject at once. The
-others hear of the epoch and put in theirs: what they believe, or after `settle` that they have
-nothing to say. What comes out is judged by the rule of the subject, alike at every robot. An epoch
-that decided nothing is followed by another while there is new evidence, until the deadline.
+A robot with evidence or a proposal immediately submits a ballot to the subject's next epoch. Its
+peers learn of the epoch and submit their beliefs, or an empty ballot after `settle`. Every robot
+evaluates the result identically, using the subject's rule. An undecided epoch is followed by
+another as long as there is new evidence, until the deadline.
 
-**Reads.** A linearizable read ends with the end of a ballot of ours that was put in after the read
-began: an epoch that was over anywhere before that cannot have it in, so this one is newer than
-everything that anybody was told before.
+**Reads.** A linearizable read completes with the epoch of a ballot that we submitted after the read
+started. No epoch that had already ended anywhere can contain that ballot, so the result is newer
+than every earlier response.
 """
 
 from __future__ import annotations
@@ -43,20 +43,20 @@ from swarm_consensus.transport.errors import MalformedError
 
 _NOTHING = Outcome(epoch=0)
 
-# What the first frames of an epoch take beside the value.
+# Size of an epoch's first frames, excluding the value.
 BEGIN_BYTES = 1_000
-# An epoch is begun for a proposal at the latest when it has waited so long for the byte budget.
+# Maximum time that a proposal waits for the byte budget before its epoch starts.
 BEGIN_PATIENCE_NS = SECOND
 
 
 class AgreedSubjects:
     """
-    The subjects of the level AGREED of one robot.
+    All AGREED subjects of one robot.
 
-    :param agreement: what its robots agree by; this class alone gives it inputs.
-    :param session: begins the request ids of this boot, which no other robot or boot uses.
-    :param deciding: has the other levels, and knows who has evidence.
-    :ivar dropped: counts evidence that does not count, by the reason.
+    :param agreement: the agreement protocol; only this class submits inputs to it.
+    :param session: prefix of generated request ids, unique to this robot and boot.
+    :param deciding: coordinator of the other levels, which tracks the robots that have evidence.
+    :ivar dropped: count of rejected evidence, by reason.
     """
 
     def __init__(
@@ -76,9 +76,9 @@ class AgreedSubjects:
         self._outcomes: dict[str, Outcome] = {}
         self._beliefs = Beliefs(config.subjects_open_max)
         self._requests = AgreedRequests(config.robot, session)
-        # Subjects in which something has changed since they were last looked at.
+        # Subjects that have changed since they were last evaluated.
         self._news: dict[str, None] = {}
-        # Robots sorted, as vectors are; with the weight of each.
+        # Robots in sorted (vector) order, with their weights.
         weights = config.weights or (1.0,) * len(config.robots)
         by_robot = dict(zip(config.robots, weights, strict=True))
         self._robots = agreement.robots
@@ -92,7 +92,7 @@ class AgreedSubjects:
             _, outcome = agreement.standing(subject)
             self._outcomes[subject] = OUTCOMES.decode(outcome)
 
-    # -- what stands ----------------------------------------------------------------------------
+    # -- current state -----------------------------------------------------------------------------
 
     def serves(self, subject: str) -> bool:
         """Return whether a subject is decided at this level."""
@@ -100,30 +100,30 @@ class AgreedSubjects:
         return policy is not None and policy.level is Level.AGREED
 
     def current(self, subject: str) -> Decision | None:
-        """Return the decision in force."""
+        """Return the current decision."""
         return in_force(subject, self._outcomes.get(subject, _NOTHING))
 
     def in_force(self) -> list[Decision]:
-        """Return all decisions in force, by subject."""
+        """Return all current decisions, sorted by subject."""
         found = (self.current(subject) for subject in sorted(self._outcomes))
         return [decision for decision in found if decision is not None]
 
     @property
     def open(self) -> Collection[str]:
-        """Return the subjects in which something is open at this robot."""
+        """Return the subjects with pending work on this robot."""
         return self._subjects.keys()
 
     def take_news(self) -> Collection[str]:
-        """Return the subjects in which something has changed since this was last asked."""
+        """Return the subjects that have changed since the last call."""
         news, self._news = self._news, {}
         return news
 
     def has_quorum(self, alive: Collection[str]) -> bool:
-        """Return whether so many robots are heard that an epoch can end."""
+        """Return whether enough robots are reachable to finish an epoch."""
         return self._agreement.heard_of(alive) >= self._agreement.config.thresholds.heard
 
     def no_quorum(self, alive: Collection[str]) -> str:
-        """Return in words why an epoch cannot end."""
+        """Return a message that explains why an epoch cannot finish."""
         thresholds = self._agreement.config.thresholds
         return (
             f'{self._agreement.heard_of(alive)} of {thresholds.robots} robots are heard, '
@@ -132,7 +132,7 @@ class AgreedSubjects:
         )
 
     def view(self, subject: str, now_ns: int) -> View:
-        """Return what the inputs that have come so far say, for people; it decides nothing."""
+        """Summarize the inputs received so far, for display only."""
         policy = self._policies.find(subject)
         agreed = self._subjects.get(subject)
         ballots = {
@@ -151,10 +151,10 @@ class AgreedSubjects:
         outcome = self._judge.leading(policy, ballots)
         return View(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
 
-    # -- what comes in --------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def belief(self, belief: BeliefSeen, now_ns: int) -> bool:
-        """Take in a belief of this robot; returns whether it counts."""
+        """Process a belief of this robot and return whether it was accepted."""
         policy = self._policies.find(belief.subject)
         reason = self._belief_objection(belief, policy)
         if reason or policy is None:
@@ -189,15 +189,15 @@ class AgreedSubjects:
         return len(self._subjects) >= self._config.subjects_open_max
 
     def propose(self, request: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Take in a proposal that was checked, or answer it at once."""
+        """Accept a validated proposal, or respond to it immediately."""
         self._requests.propose(request, partial(self._room, request.subject), now_ns, outputs)
 
     def read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Take in a linearizable read of a subject, which was checked."""
+        """Accept a validated linearizable read of a subject."""
         self._requests.read(request, partial(self._room, request.subject), now_ns, outputs)
 
     def _room(self, subject: str) -> AgreedSubject | None:
-        """Return a subject of this level, from now on an open one; None: too many are."""
+        """Open and return a subject, or return None if too many are open."""
         if subject not in self._subjects and self._full:
             return None
         policy = self._policies.find(subject)
@@ -205,10 +205,10 @@ class AgreedSubjects:
         return self._subject(subject, policy)
 
     def opened(self, subject: str, epoch: int, now_ns: int) -> None:
-        """Note that an epoch is under way that lacks our input."""
+        """Record that a running epoch lacks our input."""
         policy = self._policies.find(subject)
         if policy is not None:
-            # Beyond the bound of subjects as well: the others wait for us.
+            # Ignore the subject limit, because the peers are waiting for us.
             self._subject(subject, policy).opened[epoch] = now_ns
 
     def _subject(self, subject: str, policy: Policy) -> AgreedSubject:
@@ -218,7 +218,7 @@ class AgreedSubjects:
             agreed = self._subjects[subject] = AgreedSubject(policy, self._beliefs.get(subject))
         return agreed
 
-    # -- what to say ----------------------------------------------------------------------------
+    # -- ballots -----------------------------------------------------------------------------------
 
     def judge(
         self,
@@ -229,14 +229,14 @@ class AgreedSubjects:
         room: int | None = None,
     ) -> None:
         """
-        Put in what there is to say, and tell what the deadlines of the rounds ask for.
+        Submit pending ballots and report rounds that have missed their deadline.
 
-        No epoch is begun for evidence while too few robots are heard to end it: what is said when
-        they are back is then not old.
+        Evidence does not start an epoch while there is no quorum, so that it is not stale when the
+        peers return.
 
-        :param room: bytes that the byte budget lets leave at once; None: there is none. No epoch is
-            begun with an input that would leave bit by bit: the others would end it without that,
-            and so the next ones.
+        :param room: bytes that the byte budget allows to send immediately; None without a budget.
+            An input that does not fit starts no epoch, since the peers would finish that epoch and
+            the following ones without it.
         """
         has_quorum = self.has_quorum(alive)
         for subject in tuple(subjects):
@@ -257,7 +257,7 @@ class AgreedSubjects:
                 del self._subjects[subject]
 
     def _join(self, subject: str, agreed: AgreedSubject, outcome: Outcome, now_ns: int) -> None:
-        """Put our input into the epochs that the others have begun."""
+        """Submit our input to the epochs that peers have started."""
         for epoch, at_ns in tuple(agreed.opened.items()):
             if not self._agreement.lacks_input(subject, epoch):
                 del agreed.opened[epoch]
@@ -269,11 +269,11 @@ class AgreedSubjects:
                 self._put(subject, agreed, epoch, outcome, now_ns)
 
     def _settle_ns(self, policy: Policy) -> int:
-        """Return how long to wait for something to say, once the others have begun."""
+        """Return how long to wait for local input after a peer has started an epoch."""
         thresholds = self._agreement.config.thresholds
         if policy.labels or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
             return policy.settle_ns
-        # One proposal decides by itself: there is nothing to wait for.
+        # A single proposal is enough to decide, so do not wait.
         return 0 if (policy.support or thresholds.honest) == 1 else policy.settle_ns
 
     def _put(
@@ -309,7 +309,7 @@ class AgreedSubjects:
             return
         since_ns = now_ns - agreed.first_ns - agreed.policy.deadline_ns
         if evidence is None or since_ns >= self._patience_ns(agreed):
-            # The last words at the deadline decided nothing, or the evidence is too old to say.
+            # The final ballots at the deadline were undecided, or the evidence is stale.
             if lacking:
                 self._say_no_quorum(subject, agreed, lacking, outputs)
             elif not outcome.revision and not agreed.said_no_quorum:
@@ -321,20 +321,20 @@ class AgreedSubjects:
     def _say_no_quorum(
         self, subject: str, agreed: AgreedSubject, reason: str, outputs: list[Output]
     ) -> None:
-        """Tell once in a round that its evidence cannot be decided on now."""
+        """Report NO_QUORUM for the round's evidence, once per round."""
         if not agreed.said_no_quorum:
             agreed.said_no_quorum = True
             told = no_answer(subject, Level.AGREED, Status.NO_QUORUM, reason)
             outputs.append(DecisionMade(told))
 
     def _patience_ns(self, agreed: AgreedSubject) -> int:
-        """Return how long after the deadline the others may come to theirs."""
+        """Return the grace period after our deadline for the peers to reach theirs."""
         return agreed.policy.settle_ns + 2 * self._config.belief_resend_ns
 
-    # -- how it ends ----------------------------------------------------------------------------
+    # -- outcomes ----------------------------------------------------------------------------------
 
     def decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
-        """Judge the ballots of an epoch, and settle it."""
+        """Evaluate the ballots of an epoch and settle it."""
         policy = self._policies.find(ended.subject)
         assert policy is not None
         ballots = {
@@ -361,7 +361,7 @@ class AgreedSubjects:
     def _note_evidence(
         self, subject: str, policy: Policy, ballots: dict[str, Ballot | None], now_ns: int
     ) -> None:
-        """Note who had evidence in an epoch, and whether it was over the labels of the subject."""
+        """Record which robots had evidence in an epoch, and whether their labels matched."""
         hashes = {
             robot: ballot.labels_hash
             for robot, ballot in ballots.items()
@@ -377,11 +377,11 @@ class AgreedSubjects:
             agreed.reason += self._sight.missing(subject, hashes)
 
     def caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
-        """Take over what the others have settled."""
+        """Adopt an outcome that the peers have settled."""
         try:
             outcome = OUTCOMES.decode(news.outcome)
         except MalformedError as error:
-            # More than f robots say so: this is no lie that the level bears.
+            # More than f robots reported this outcome, which exceeds the fault tolerance.
             raise AssertionError(f'{news.subject}/{news.epoch}: {error}') from error
         agreed = self._subjects.get(news.subject)
         if agreed is not None:
@@ -396,7 +396,7 @@ class AgreedSubjects:
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """End what was in epochs that have ended without this robot."""
+        """Finish our ballots in epochs that ended without this robot."""
         for old in [each for each in agreed.mine if each < outcome.epoch]:
             request_id = agreed.mine.pop(old).request_id
             if request_id:
@@ -411,7 +411,7 @@ class AgreedSubjects:
         self._outcomes[subject] = outcome
         agreed = self._subjects.get(subject)
         if outcome.decided_epoch > before.decided_epoch:
-            # A new one, or the same more firmly.
+            # A new decision, or a firmer version of the same one.
             decision = in_force(subject, outcome)
             assert decision is not None
             outputs.append(DecisionMade(self._with_latency(decision, agreed, now_ns)))
@@ -450,7 +450,7 @@ class AgreedSubjects:
     ) -> None:
         belief = agreed.belief
         if counted and belief is not None:
-            # What was heard need not be said again at once, also where it was outvoted.
+            # Do not resubmit counted evidence immediately, even if it was outvoted.
             belief.tried = belief.evidence.number
             belief.retry_ns = now_ns + self._config.belief_resend_ns
         if outcome.status.answered:
@@ -459,7 +459,7 @@ class AgreedSubjects:
             agreed.reason = outcome.reason
 
     def expire(self, now_ns: int, alive: Collection[str], outputs: list[Output]) -> None:
-        """End the requests whose deadline has passed; the epochs that they are in go on."""
+        """Expire the requests whose deadline has passed; their epochs continue."""
         if not self._subjects:
             return
         lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
@@ -468,7 +468,7 @@ class AgreedSubjects:
 
 
 def _may_begin(agreed: AgreedSubject, room: int, now_ns: int) -> bool:
-    """Return whether there are bytes enough to begin an epoch, or it has waited long for them."""
+    """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
     proposal = agreed.next_proposal()
     if proposal is None:
         return room >= BEGIN_BYTES

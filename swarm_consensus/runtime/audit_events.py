@@ -1,4 +1,4 @@
-"""What a robot tells its event log so that decisions can be explained later: plain values."""
+"""Values that a robot sends to its event log so that decisions can be explained later."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class AuditRequest(FeatureInput):
-    """The event log of this robot wants evidence and the steps of missions from now on."""
+    """Request from the event log to start reporting evidence and mission steps."""
 
 
 @value
@@ -18,7 +18,7 @@ class Vote:
     """
     The evidence of one robot in a decision.
 
-    :param log_likelihood: natural log, one for each label.
+    :param log_likelihood: natural log-likelihood of each label.
     """
 
     robot: str
@@ -29,10 +29,10 @@ class Vote:
 @value
 class EvidenceNotification(FeatureOutput):
     """
-    A decision with the evidence that this robot has of its voters.
+    A decision with the voters' evidence as known to this robot.
 
-    :param exact: it was made from these very votes. Else another robot made it, and may have had
-        older or newer ones.
+    :param exact: whether the decision was made from exactly these votes. Otherwise another robot
+        made it, possibly from older or newer votes.
     """
 
     decision: Decision
@@ -46,8 +46,8 @@ class StepsNotification(FeatureOutput):
     """
     New events in the history of a mission.
 
-    :param serial: counts all missions of the swarm; a name may be used again.
-    :param first: number of the first event in its run, from 1.
+    :param serial: swarm-wide sequence number of the mission, since names can be reused.
+    :param first: number of the first event within its run, starting at 1.
     """
 
     mission: str

@@ -1,4 +1,4 @@
-"""Hands the audit trail of a robot to its event log, once that has asked for it."""
+"""Forwards a robot's evidence and mission steps to its event log on request."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarm_consensus.runtime.features import NEVER, Feature
 
 
 class AuditFeature(Feature):
-    """The part of a robot for the streams `evidence` and `mission_steps`."""
+    """Runtime feature that feeds the `evidence` and `mission_steps` streams."""
 
     requests_at_boot = (AuditRequest,)
     needs_disk = False
@@ -20,20 +20,20 @@ class AuditFeature(Feature):
         self._state = core.state
 
     def handle(self, request: AuditRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Begin to collect."""
+        """Start collecting."""
         self._trail.enabled = True
         self.dormant = False
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while something waits."""
+        """Return 1 while notifications are pending."""
         return 1 if self._trail.news else NEVER
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Note that the state came by a snapshot."""
+        """Handle the installation of a snapshot."""
         self._trail.installed(self._state.missions)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Hand on what is new."""
+        """Emit the pending notifications."""
         if news := self._trail.news:
             outputs += news
             news.clear()

@@ -1,4 +1,4 @@
-"""Collects evidence and steps of missions for the event log; the replicated log keeps neither."""
+"""Collects evidence and mission steps for the event log; the Raft log keeps neither."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNoti
 
 @value
 class _Position:
-    """How many events of a run were collected; `history` is the list to which the run appends."""
+    """Number of events collected from a run; `history` is the run's live event list."""
 
     serial: int
     run: int
@@ -23,17 +23,17 @@ class _Position:
 
 class AuditTrail:
     """
-    What is new for the event log of one robot.
+    Pending notifications for one robot's event log.
 
-    :param missions: as the snapshot on the disk has them.
-    :ivar enabled: whether anybody wants it.
-    :ivar news: what was collected and not handed on yet.
+    :param missions: the missions as restored from the snapshot on disk.
+    :ivar enabled: whether the event log has requested notifications.
+    :ivar news: collected notifications that have not been emitted yet.
     """
 
     def __init__(self, missions: Missions) -> None:
         self.enabled = False
         self.news: list[EvidenceNotification | StepsNotification] = []
-        # An earlier boot has told these.
+        # An earlier boot has already reported the closed missions.
         self._positions = {
             row.mission: _Position(row.begun, row.run, row.history, len(row.history))
             for row in missions.rows()
@@ -43,12 +43,12 @@ class AuditTrail:
     def decided(
         self, decision: Decision, labels: tuple[str, ...], votes: Iterable[Vote], *, exact: bool
     ) -> None:
-        """Note from which evidence a decision was made."""
+        """Record the evidence behind a decision."""
         if self.enabled:
             self.news.append(EvidenceNotification(decision, labels, tuple(votes), exact))
 
     def touched(self, missions: Missions, names: Iterable[str]) -> None:
-        """Note what is new in the histories of some missions."""
+        """Collect the new history events of the named missions."""
         if not self.enabled:
             return
         for name in names:
@@ -58,14 +58,14 @@ class AuditTrail:
                 if row is not None and (row.begun, row.run) == (before.serial, before.run):
                     count = before.count
                 else:
-                    # The end of a run that has given way to the next, or was forgotten at once.
+                    # Collect the last events of a run that was superseded or immediately removed.
                     self._collect(name, before)
             if row is not None:
                 self._collect(name, _Position(row.begun, row.run, row.history, count))
                 self._positions[name] = _Position(row.begun, row.run, row.history, len(row.history))
 
     def installed(self, missions: Missions) -> None:
-        """Let go of the missions that a snapshot no longer has."""
+        """Drop the missions that are missing from an installed snapshot."""
         self.touched(missions, [name for name in self._positions if missions.get(name) is None])
 
     def _collect(self, mission: str, at: _Position) -> None:

@@ -1,8 +1,8 @@
 """
-Subjects that are fused by averaging: what this robot puts in, and when the sums can be believed.
+Subjects fused by averaging: this robot's contribution and the convergence check.
 
-A sum is believed when the count of robots stands still: it starts as far from the truth as the
-others, converges with them, and does not move when evidence changes.
+The sums are trusted once the estimated robot count is stable. The count starts as far from its true
+value as the other sums and converges with them, but is unaffected by changes in evidence.
 """
 
 from __future__ import annotations
@@ -24,10 +24,11 @@ from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
 from swarm_consensus.runtime.fused_subjects import FusedSubjects
 
-# Over so many rounds the count moves by less than this, of robots or of itself.
+# The count is stable if, over this many rounds, it varies by less than the absolute or relative
+# limit.
 STEADY_ROUNDS = 3
 STEADY_ROBOTS, STEADY_SHARE = 0.05, 0.0005
-# Rounds without anybody's evidence after which a subject is over here.
+# Number of rounds without any evidence after which this robot closes a subject.
 EMPTY_ROUNDS = 50
 
 
@@ -41,7 +42,7 @@ class _Average:
 
 
 class Averages(FusedSubjects[_Average]):
-    """The averages of one robot, by subject; parameters as in `FusedSubjects`."""
+    """One robot's averages by subject; see `FusedSubjects` for the parameters."""
 
     gossip = Gossip.AVERAGING
 
@@ -57,7 +58,7 @@ class Averages(FusedSubjects[_Average]):
         self._sessions = itertools.count(1)
 
     def begin(self, subject: str, policy: Policy) -> _Average | None:
-        """Take part in the average of a subject; None: there are too many."""
+        """Join the averaging of a subject; return None if too many subjects are open."""
         found = self._works.get(subject)
         if found is None:
             if len(self._works) >= self._config.subjects_open_max:
@@ -75,21 +76,21 @@ class Averages(FusedSubjects[_Average]):
         return found
 
     def receive(self, sender: str, message: Shares) -> None:
-        """Take in what another robot has given."""
+        """Process the shares received from a peer."""
         policy = self._deciding.policy(message.topic)
         if policy is None or policy.gossip is not Gossip.AVERAGING:
             self._deciding.dropped['NOT_AVERAGED'] += 1
             return
         found = self._works.get(message.topic)
         if found is None and message.oldest_us >= 0:
-            # Only where somebody believes something: else those that end would begin again by
-            # what others say who have not ended yet.
+            # Join only if some robot has a belief; otherwise peers that are still running would
+            # restart a closed subject.
             found = self.begin(message.topic, policy)
         if found is not None:
             found.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
-        """Put in what this robot believes now; returns the subjects about which more is known."""
+        """Contribute this robot's current beliefs and return the updated subjects."""
         news: list[str] = []
         for subject, each in list(self._works.items()):
             if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:

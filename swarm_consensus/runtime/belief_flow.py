@@ -1,33 +1,32 @@
 """
-How many beliefs a second a robot can make use of, for whoever makes them.
+Flow control: tells producers how many beliefs per second the robot can use.
 
-Under a byte budget a belief that waits is replaced by the next one, so nothing queues up; but the
-model ran for nothing. The rate that producers are told falls by a share while beliefs wait without
-a break, and rises by a step while they do not: additive increase, multiplicative decrease (Chiu and
-Jain, "Analysis of the increase and decrease algorithms for congestion avoidance", 1989), which
-comes to rest near what the radio carries whatever the number of producers and the size of their
-beliefs.
+Under a byte budget, a waiting belief is replaced by the next one, so no queue builds up, but the
+inference was wasted. The advertised rate follows additive increase, multiplicative decrease (Chiu
+and Jain, "Analysis of the increase and decrease algorithms for congestion avoidance", 1989): it
+falls while beliefs wait continuously and rises otherwise. It settles near the radio's capacity,
+regardless of the number of producers and the size of their beliefs.
 """
 
 from __future__ import annotations
 
 PERIOD_NS = 500_000_000
-# Waiting for a tenth of a second without a break is a queue that does not drain.
+# A continuous wait of 0.1 s indicates a queue that is not draining.
 PRESSED = 0.1
 DECREASE = 0.7
 INCREASE_HZ = 0.5
 INCREASE_SHARE = 0.05
-# Producers never fall silent: what they see may be what matters.
+# Never throttle producers to zero, since their observations may be important.
 RATE_MIN_HZ = 0.2
-# The limit is lifted when producers have stayed below half of it for so many periods.
+# The limit is lifted after producers stay below half of it for this many periods.
 LIFT_PERIODS = 10
 
 
 class BeliefFlow:
     """
-    The rate of one robot.
+    Belief rate controller of one robot.
 
-    :ivar rate_hz: most beliefs a second that each producer should make; 0.0: no limit.
+    :ivar rate_hz: maximum beliefs per second for each producer; 0.0 for no limit.
     """
 
     def __init__(self, now_ns: int) -> None:
@@ -39,7 +38,7 @@ class BeliefFlow:
 
     @property
     def due_ns(self) -> int | None:
-        """Return when it is to be polled again; None: whenever something else is done."""
+        """Return the time of the next poll, or None if no timer is needed."""
         return self._begun_ns + PERIOD_NS if self.rate_hz else None
 
     def seen(self) -> None:
@@ -48,10 +47,10 @@ class BeliefFlow:
 
     def poll(self, now_ns: int, pressure: float) -> bool:
         """
-        Let time pass.
+        Update the rate.
 
-        :param pressure: of the class of the beliefs.
-        :returns: whether producers are to be told the rate.
+        :param pressure: pressure of the traffic class that carries the beliefs.
+        :returns: whether to publish the rate to the producers.
         """
         self._pressed = self._pressed or pressure >= PRESSED
         passed_ns = now_ns - self._begun_ns
@@ -72,5 +71,5 @@ class BeliefFlow:
         self._begun_ns = now_ns
         self._seen = 0
         self._pressed = False
-        # Said again while there is one: a producer that hears no more of it goes back to its own.
+        # Keep publishing an active limit; otherwise producers revert to their own rate.
         return bool(before or self.rate_hz)

@@ -1,8 +1,8 @@
 """
-What features say to all robots by the way of the evidence (protocols/fusion/relay.py).
+Feature broadcasts carried by the evidence relay (protocols/fusion/relay.py).
 
-It comes through other robots where it must, is signed by its robot where the swarm has keys, and of
-each topic the newest counts.
+Items are relayed by other robots if necessary, and signed by their origin if the swarm has keys.
+The newest item of each topic wins.
 """
 
 from __future__ import annotations
@@ -11,14 +11,14 @@ from collections.abc import Callable
 
 from swarm_consensus.protocols.fusion.messages import Item
 
-# No subject has such a name, so no evidence is taken for an item of a feature.
+# No subject name starts with this prefix, so evidence is never mistaken for a feature item.
 MARK = '@'
-# Returns whether an item counts.
+# Callback that returns whether it accepted an item.
 Taker = Callable[[Item], bool]
 
 
 class CarriedItems:
-    """Items of the features of one robot, out and in."""
+    """Outgoing and incoming feature items of one robot."""
 
     def __init__(self) -> None:
         self._takers: dict[str, Taker] = {}
@@ -26,24 +26,24 @@ class CarriedItems:
 
     @property
     def waits(self) -> bool:
-        """Return whether something has to leave."""
+        """Return whether items are waiting to be sent."""
         return bool(self._waiting)
 
     def listen(self, feature: str, taker: Taker) -> None:
-        """Have items of other robots taken in by a feature."""
+        """Register a feature's callback for items from other robots."""
         self._takers[feature] = taker
 
     def put(self, feature: str, topic: str, body: bytes) -> None:
-        """Say something; what was said of the same topic before no longer counts."""
+        """Queue an item, superseding any earlier item on the same topic."""
         self._waiting[f'{MARK}{feature}/{topic}'] = body
 
     def take(self) -> dict[str, bytes]:
-        """Return what is to leave, by topic."""
+        """Remove and return the queued items, by topic."""
         waiting, self._waiting = self._waiting, {}
         return waiting
 
     def taker(self, topic: str) -> Taker | None:
-        """Return who takes in the items of a topic; None: no feature does."""
+        """Return the callback for a topic, or None if no feature handles it."""
         if not topic.startswith(MARK):
             return None
         return self._takers.get(topic.removeprefix(MARK).partition('/')[0])

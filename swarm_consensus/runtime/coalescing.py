@@ -1,10 +1,10 @@
 """
-Which messages make older ones useless that have not left yet.
+Rules for replacing unsent messages with newer ones.
 
-Under a byte budget messages wait in the outbox, and the protocols say again what was not answered.
-What is said again takes the place of what was to be said, so that repetitions never pile up. All
-protocols here bear the loss of any message, so it is always safe; for it to be of use, the newer
-message must say at least as much.
+Under a byte budget, messages wait in the outbox while the protocols retransmit unanswered ones. A
+retransmission replaces the queued message, so duplicates never accumulate. This is always safe,
+since all protocols tolerate message loss, but only useful if the newer message carries at least the
+same information.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.peer_tracker import Presence
 
-# What a message is about, beside its type and its receivers; None: about nothing that comes again.
+# Coalescing key of a message, in addition to its type and receivers; None disables coalescing.
 _ABOUT: dict[type[Any], Callable[[Any], object]] = {
-    # Each counts on: a term, a round, a match, a number.
+    # Each carries an increasing counter: a term, round, match index or number.
     Presence: lambda message: (),
     raft.HeartbeatReply: lambda message: (),
     raft.SnapshotReply: lambda message: (),
     raft.ReadRequest: lambda message: (),
     raft.ReadReply: lambda message: (),
-    # One that wants an answer is never replaced by one that wants none.
+    # A heartbeat that expects a reply is never replaced by one that does not.
     raft.Heartbeat: lambda message: message.round > 0,
-    # Of rejections each is about another place.
+    # Each rejection refers to a different log position.
     raft.AppendReply: lambda message: None if message.rejected else (),
     raft.AppendEntries: lambda message: message.prev_index,
     raft.SnapshotChunk: lambda message: (message.index, message.offset),
@@ -47,11 +47,10 @@ _ABOUT: dict[type[Any], Callable[[Any], object]] = {
 
 
 def coalescing_key(message: object, to: tuple[str, ...]) -> object:
-    """Return what a message has in common with those that it makes useless; None: with none."""
+    """Return the key shared with the messages that this one supersedes, or None."""
     kind = type(message)
     if isinstance(message, agreement.Statement):
-        # All that was ever said in an epoch, where it is said again or to one that asked; else only
-        # what is new.
+        # A retransmitted or requested statement covers the whole epoch; any other is incremental.
         whole = message.again or len(to) == 1
         return (kind, to, message.subject, message.epoch, message.again) if whole else None
     about = _ABOUT.get(kind)

@@ -1,4 +1,4 @@
-"""How one robot's runtime is set up; built from node parameters or by the simulation."""
+"""Runtime configuration of one robot, built from node parameters or by the simulation."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from swarm_consensus.transport.signing import SIGNATURE_BYTES
 
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
-# No parameter sets it.
+# Not configurable through a parameter.
 TIME_PERIOD_NS = SECOND // 2
-# About what a heartbeat, or its answer, takes in a batch, beside the name of the sender.
+# Approximate size of a heartbeat or its reply in a batch, excluding the sender's name.
 HEARTBEAT_BYTES = 40
 
 
@@ -26,71 +26,75 @@ class RuntimeConfig:
     """
     Settings of one robot's runtime. Times in nanoseconds unless the name says ticks.
 
-    :param robots: all robots of the swarm, this one included.
-    :param members_commands: how a shell asks each of `robots` for the membership, for what people
-        are told to type; (): by its name alone.
+    :param robots: all robots of the swarm, including this one.
+    :param members_commands: shell command that queries the membership at each of `robots`, shown in
+        operator hints; () derives it from the robot name.
     :param tick_ns: length of a tick, the unit of the protocols' timers.
     :param peer_timeout_ns: silence after which a robot counts as gone.
-    :param name_probe_ns: how long to listen for another robot of the same name before taking
-        part, from the first contact with the swarm, or four times as long without any; 0 does not
-        listen.
-    :param time_period_ns: distance of the commands by which the leader moves committed time, while
-        there are leases; a lease ends by up to two of it later than its ttl.
-    :param open_membership: robots that are not in `robots` may join, and this robot may be one of
-        them: a guest, which takes part at the level FUSED alone until it is let into the log.
-    :param members_max: robots that are remembered, guests and those that are gone included.
-    :param member_keep_ns: how long a guest that is dead or has left is remembered.
-    :param probe_period_ns: how often this robot asks one that it does not hear whether it lives.
-    :param probe_timeout_ns: how long the answer may take before others are asked for help.
-    :param suspicion_multiplier: least time that a suspect has to answer, in probe periods; in a
-        swarm of more than 10 robots times the logarithm of their number.
-    :param suspicion_stretch: how many times longer it has where only one robot does not reach it.
-    :param sync_period_ns: how often this robot compares with another one what both know of all.
-    :param propose_patience_ns: how long robots other than the leader leave a decision from
-        beliefs to the leader.
-    :param priority: rank of this robot as leader, 0 the lowest; the swarm prefers the highest.
-    :param rejoin: this robot took part before, and its storage is empty because the disk is new. It
-        then comes back like one whose log was damaged. Changes nothing where there is a log.
-    :param voters_max: most robots that vote, of whom the first in `robots` begin; the others hold
-        the log and take the place of voters that are gone. 0: all vote, and nobody is replaced.
-    :param replace_ns: silence after which a voter is replaced by the freshest learner.
-    :param clock_drift_percent: most by which the clocks of two robots go faster or slower than each
-        other; the leader then serves reads without asking the others. -1: it asks.
-    :param snapshot_entries: the state takes the place of the log after each so many entries of it.
-    :param snapshot_log_bytes: data in the entries applied after which it is, too.
-    :param trailing_entries: entries before a snapshot that stay in memory, for slow robots.
-    :param bytes_per_second: most that this robot puts on the radio, whole frames by
-        `transport.budget.wire_bytes`; 0: no budget.
-    :param burst_bytes: most at once after a pause; 0: the least with which every frame can leave.
-    :param radio_bytes_per_second: a second budget, which counts every copy of a frame; 0: none.
-    :param compress_min_bytes: batches of so many bytes or more are compressed, where that gains;
-        0: none are.
-    :param linger_ns: how long after a frame with beliefs, or bulk, the next one waits for company.
-    :param weights: of the evidence of each robot at the level AGREED, in the order of `robots`, by
-        swarm.yaml and the same at all of them; (): all 1.
-    :param agreed_lies: whether faulty robots may do anything, or only stop.
-    :param agreed_faults: how many robots may be faulty at the level AGREED.
-    :param agreed_resend_ns: time without progress after which a robot says again what it said.
-    :param agreed_window: epochs of one subject under way at once.
-    :param agreed_instances_max: epochs under way at once over all subjects.
-    :param agreed_exclude: whether a robot that is proved to have contradicted itself is removed
-        from the swarm, beside being reported.
-    :param shared_digest_ns: time between two comparisons of the shared state with the others.
-    :param shared_bytes_max: memory that the shared state may take; twice as much from others.
-    :param shared_retire_ns: silence after which a robot is taken out of the causal context of the
-        shared state; 0: never.
-    :param shared_ahead_ns: how far ahead of this robot's clock another one may write.
-    :param mission_lease_ns: silence after which another robot takes over the missions of one, and
-        what was begun there counts as lost; up to two `time_period_ns` longer.
-    :param mission_activities_max: activities of missions that run at this robot at once.
-    :param harmless_activities: names of those that go on during a stop.
-    :param format_max: newest format that the swarm may use, so that its robots can go back to an
-        older release (formats.py); 0: the newest that all know.
-    :param objects: whether the robots have a map of objects together.
-    :param memory: whether this robot remembers things that can be asked for.
-    :param copies: whether several robots hold a stream of the event log.
-    :param tasks: how this robot takes part in the allocation of tasks.
-    :raises ValueError: settings that contradict each other, with what to change.
+    :param name_probe_ns: how long to listen for a robot with the same name before participating,
+        measured from the first contact with the swarm (four times as long without contact); 0
+        disables it.
+    :param time_period_ns: interval at which the leader advances committed time while leases exist;
+        a lease may outlive its ttl by up to two intervals.
+    :param open_membership: whether robots not listed in `robots`, possibly including this one, may
+        join as guests. A guest takes part only at level FUSED until it is admitted to the log.
+    :param members_max: maximum number of tracked robots, including guests and departed robots.
+    :param member_keep_ns: how long a dead or departed guest is tracked.
+    :param probe_period_ns: interval between liveness probes of a silent robot.
+    :param probe_timeout_ns: probe timeout, after which peers are asked to probe indirectly.
+    :param suspicion_multiplier: minimum time for a suspect to answer, in probe periods; with more
+        than 10 robots it is multiplied by the logarithm of their number.
+    :param suspicion_stretch: factor that extends the suspicion timeout if only one robot cannot
+        reach the suspect.
+    :param sync_period_ns: interval between full membership syncs with a peer.
+    :param propose_patience_ns: how long other robots wait for the leader to propose a decision from
+        beliefs.
+    :param priority: leader priority of this robot, with 0 the lowest; the swarm prefers the
+        highest.
+    :param rejoin: whether this robot is a former member whose storage is empty after a disk
+        replacement. It then recovers as from a corrupt log. Ignored if a log exists.
+    :param voters_max: maximum number of voters, initially the first in `robots`; the others
+        replicate the log and replace lost voters. With 0, all robots vote and none is replaced.
+    :param replace_ns: silence after which a voter is replaced by the most up-to-date learner.
+    :param clock_drift_percent: maximum clock drift between two robots, which lets the leader serve
+        reads without contacting its peers; -1 disables this.
+    :param snapshot_entries: number of log entries between snapshots.
+    :param snapshot_log_bytes: size of the applied entries that also triggers a snapshot.
+    :param trailing_entries: number of entries before a snapshot that stay in memory for slow
+        robots.
+    :param bytes_per_second: send budget of this robot, counting whole frames with
+        `transport.budget.wire_bytes`; 0 disables it.
+    :param burst_bytes: maximum burst after an idle period; 0 selects the smallest burst that fits
+        any frame.
+    :param radio_bytes_per_second: second budget, which counts every copy of a frame; 0 disables it.
+    :param compress_min_bytes: minimum batch size for compression, which is used only if it saves
+        space; 0 disables it.
+    :param linger_ns: batching delay between consecutive belief or bulk frames.
+    :param weights: evidence weight of each robot at level AGREED, in the order of `robots`; set in
+        swarm.yaml and identical on all robots. () gives every robot weight 1.
+    :param agreed_lies: whether faulty robots may be Byzantine, rather than only crash.
+    :param agreed_faults: maximum number of faulty robots at level AGREED.
+    :param agreed_resend_ns: time without progress after which a robot retransmits.
+    :param agreed_window: maximum number of concurrent epochs per subject.
+    :param agreed_instances_max: maximum number of concurrent epochs across all subjects.
+    :param agreed_exclude: whether a robot proven to have equivocated is removed from the swarm as
+        well as reported.
+    :param shared_digest_ns: interval between comparisons of the shared state with peers.
+    :param shared_bytes_max: memory limit of the shared state; twice as much is accepted from peers.
+    :param shared_retire_ns: silence after which a robot is removed from the causal context of the
+        shared state; 0 disables it.
+    :param shared_ahead_ns: how far a peer's write timestamp may be ahead of this robot's clock.
+    :param mission_lease_ns: silence after which a robot's missions are taken over and its running
+        work counts as lost; may take up to two `time_period_ns` longer.
+    :param mission_activities_max: maximum number of concurrent mission activities on this robot.
+    :param harmless_activities: names of the activities that keep running during a stop.
+    :param format_max: newest format that the swarm may use, so that robots can be downgraded
+        (formats.py); 0 selects the newest that all robots support.
+    :param objects: whether the robots share an object map.
+    :param memory: whether this robot stores memories for recall.
+    :param copies: whether a stream of the event log is replicated to several robots.
+    :param tasks: task allocation settings of this robot.
+    :raises ValueError: if the settings are inconsistent; the message says what to change.
     """
 
     swarm: str
@@ -198,22 +202,22 @@ class RuntimeConfig:
 
     @property
     def guest(self) -> bool:
-        """Return whether swarm.yaml does not name this robot."""
+        """Return whether this robot is not listed in swarm.yaml."""
         return self.robot not in self.robots
 
     @property
     def budget_burst_bytes(self) -> int:
-        """Return the burst of the byte budget."""
+        """Return the burst size of the byte budget."""
         return self.burst_bytes or self._least_burst
 
     @property
     def name_bytes(self) -> int:
-        """Return the length of the longest name of a robot."""
+        """Return the length in bytes of the longest robot name."""
         return max(len(robot.encode()) for robot in (*self.robots, self.robot))
 
     @property
     def rate_per_peer(self) -> int:
-        """Return the bytes a second that the budgets allow for every peer at once; 0: any."""
+        """Return the bytes per second allowed when sending to all peers; 0 if unlimited."""
         share = self.radio_bytes_per_second // max(1, len(self.robots) - 1)
         return min(filter(None, (self.bytes_per_second, share)), default=0)
 
@@ -225,7 +229,7 @@ class RuntimeConfig:
 
     @property
     def _least_rate(self) -> int:
-        """Return the least byte budget with which a robot can lead."""
+        """Return the minimum byte budget that a leader needs."""
         name_bytes = self.name_bytes
         heartbeat = wire_bytes(name_bytes, 0, HEARTBEAT_BYTES + name_bytes, 0)
         return max(RATE_MIN, 2 * heartbeat * SECOND // (self.tick_ns * self.heartbeat_ticks))

@@ -1,4 +1,4 @@
-"""What all features of a robot work with; made once, at its boot."""
+"""Components shared by all features of a robot; created once at boot."""
 
 from __future__ import annotations
 
@@ -34,26 +34,26 @@ from swarm_consensus.transport.signing import Verifier
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Core:
     """
-    The parts of one robot on which its features stand.
+    Shared components on which a robot's features are built.
 
-    :param incarnation: of this boot.
+    :param incarnation: incarnation number of this boot.
     :param nonce: 63 random bits, drawn at boot.
-    :param now_ns: time at this boot.
-    :param random: for all; `random_for` gives a feature its own.
-    :param records: what the storage gave back of what this robot keeps besides its log.
-    :param records_lost: whether that is not all.
-    :param keys: of this robot; None: the swarm has none.
-    :param verifier: likewise.
-    :param chunks: of models.
-    :param missions: the code of missions and activities that this robot has.
-    :param carried: what features say by the way of the evidence.
-    :param searches: of missions that want a robot.
+    :param now_ns: time of this boot.
+    :param random: shared random generator; `random_for` gives a feature its own.
+    :param records: records restored from storage, which are persisted separately from the log.
+    :param records_lost: whether some of the records were lost.
+    :param keys: this robot's keys; None if the swarm has no keys.
+    :param verifier: signature verifier; None if the swarm has no keys.
+    :param chunks: store of model chunks.
+    :param missions: mission and activity code available on this robot.
+    :param carried: feature items carried by the evidence relay.
+    :param searches: searches by missions that need a robot.
     :param interlock: keeps mission steps from running during a stop.
-    :param commands: reads and writes the commands in the log.
-    :param touched: subjects that something has happened to since the last step, at any time.
-    :param log_held: returns whether the disk is full and the log stands still.
-    :param refusal_reason: returns why this robot takes no proposals that a class of traffic would
-        carry; '' if it does.
+    :param commands: codec for the commands in the log.
+    :param touched: subjects that have changed since the last step.
+    :param log_held: returns whether the log is paused because the disk is full.
+    :param refusal_reason: returns why this robot refuses proposals for a traffic class, or '' if it
+        accepts them.
     """
 
     config: RuntimeConfig
@@ -87,5 +87,5 @@ class Core:
     refusal_reason: Callable[[TrafficClass], str]
 
     def random_for(self, feature: str) -> Random:
-        """Return random numbers that do not depend on what other features draw."""
+        """Return a random generator that is independent of other features."""
         return Random(f'{self.nonce}/{feature}')

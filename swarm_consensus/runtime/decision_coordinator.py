@@ -1,10 +1,10 @@
 """
-From evidence to proposals: the rounds of all subjects at one robot, and who proposes when.
+Turns evidence into proposals: runs each subject's rounds and decides when to propose.
 
-The leader proposes as soon as its evidence meets the policy, since a proposal of its own needs
-no extra hop. The others leave it to the leader for a moment and propose by themselves only if
-nothing was decided, so that a leader that sees nothing does not block the swarm. Two proposals
-for one revision do no harm: both expect the same revision, and the log lets one through.
+The leader proposes as soon as its evidence meets the policy, since its proposal needs no extra hop.
+Followers wait briefly and propose only if nothing was decided, so a leader without observations
+does not block the swarm. Two proposals for one revision are harmless: both expect the same
+revision, and the log accepts only one.
 """
 
 from __future__ import annotations
@@ -34,31 +34,31 @@ from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.runtime.sight import Sight, evidence_of
 
 SUBJECT_CHARACTERS_MAX = 256
-# A fused answer is said again when its confidence has moved by this much.
+# A fused answer is republished when its confidence has changed by this much.
 FUSED_CONFIDENCE_STEP = 0.01
 
 
 @dataclass(slots=True)
 class _Attempt:
-    """A verdict on its way into the log."""
+    """A verdict waiting to be committed."""
 
     due_ns: int
     request_id: str = ''
     said_no_quorum: bool = False
-    # What was proposed last, and from which evidence.
+    # The last proposed verdict and its evidence.
     verdict: Verdict | None = None
     votes: tuple[Vote, ...] = ()
 
 
 class DecisionCoordinator:
     """
-    The subjects of one robot.
+    Coordinator of one robot's subjects.
 
-    :param request_ids: of this robot's own proposals.
-    :ivar sight: whether beliefs of this robot count, and if not, why.
-    :ivar trail: takes the evidence of decisions to the event log.
-    :ivar partial: this robot gets only a part of the evidence on committed subjects
-        (evidence_routes.py), so it leaves the proposals to the voters.
+    :param request_ids: id generator for this robot's own proposals.
+    :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
+    :ivar trail: forwards the evidence behind decisions to the event log.
+    :ivar partial: whether this robot receives only part of the evidence on committed subjects
+        (evidence_routes.py) and therefore lets the voters propose.
     """
 
     def __init__(
@@ -77,7 +77,7 @@ class DecisionCoordinator:
         self._in_flight: dict[str, str] = {}
         self._fused: dict[str, Decision] = {}
         self._closed: list[str] = []
-        # What the swarm says on subjects of which no robot holds the evidence of all.
+        # Swarm-wide fused results for subjects where no robot holds all the evidence.
         self._given: dict[str, Fused] = {}
         self._sequence = 0
         self.dropped: Counter[str] = Counter()
@@ -96,13 +96,13 @@ class DecisionCoordinator:
         age_ns: int,
         now_ns: int,
     ) -> Contribution | None:
-        """Take in a belief of this robot; returns what to tell the others, if it counts."""
+        """Process a local belief; return the contribution to broadcast if it is accepted."""
         policy = self._subjects.policy(subject)
         if policy is None:
             self.dropped[EvidenceResult.NO_POLICY.name] += 1
             return None
         if len(subject) > SUBJECT_CHARACTERS_MAX:
-            # No other robot would take a message with it (docs/wire.md).
+            # Peers would reject a message with such a long subject (docs/wire.md).
             self.dropped['SUBJECT_TOO_LONG'] += 1
             return None
         self._sequence += 1
@@ -121,9 +121,10 @@ class DecisionCoordinator:
         return contribution
 
     def offer(self, contribution: Contribution, now_ns: int) -> EvidenceResult:
-        """Take in evidence of any robot."""
+        """Process evidence from any robot."""
         if self.level(contribution.subject) is Level.AGREED:
-            # There evidence travels in ballots only, so that nobody counts what others do not.
+            # At level AGREED, evidence is sent only in ballots, so all robots count the same
+            # evidence.
             outcome = EvidenceResult.AGREED
         elif self._is_final(contribution.subject):
             outcome = EvidenceResult.DECIDED
@@ -136,7 +137,7 @@ class DecisionCoordinator:
         return outcome
 
     def wants(self, subject: str) -> bool:
-        """Return whether evidence of other robots on a subject may count here."""
+        """Return whether this robot accepts peers' evidence on a subject."""
         policy = self._subjects.policy(subject)
         if policy is None or not policy.labels or policy.level is Level.AGREED:
             return False
@@ -144,9 +145,9 @@ class DecisionCoordinator:
 
     def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
         """
-        Say what the evidence of the swarm says on a subject; None: that is not known now.
+        Set the swarm-wide fused result of a subject; None if it is currently unknown.
 
-        The subject is open from then on, whether or not this robot has evidence of its own.
+        This opens the subject, even if this robot has no evidence of its own.
         """
         if fused is not None:
             self.sight.heard_of(subject, now_ns)
@@ -156,20 +157,20 @@ class DecisionCoordinator:
             self._given[subject] = fused
 
     def evidence(self, subject: str, now_ns: int) -> tuple[Contribution, int] | None:
-        """Return this robot's own evidence on a subject, while it counts, and its age in ns."""
+        """Return this robot's unexpired evidence on a subject and its age in ns."""
         return self._subjects.evidence(subject, self._config.robot, now_ns)
 
     def pooled(self, subject: str, now_ns: int) -> Fused | None:
-        """Return what the evidence held here says together; None: there is none."""
+        """Return the fusion of the locally held evidence, or None if there is no evidence."""
         return self._subjects.pooled(subject, now_ns)
 
     def end(self, subject: str, now_ns: int) -> None:
-        """End the round of a subject of which nothing is left in the swarm."""
+        """Close the round of a subject for which the swarm has no evidence left."""
         self._given.pop(subject, None)
         self._close(subject, now_ns)
 
     def depart(self, robots: Collection[str]) -> list[str]:
-        """Let the evidence of robots go that are gone; returns the open subjects it was in."""
+        """Drop the evidence of departed robots and return the affected open subjects."""
         self.sight.depart(robots)
         return self._subjects.depart(robots)
 
@@ -179,7 +180,7 @@ class DecisionCoordinator:
         return closed
 
     def _is_final(self, subject: str) -> bool:
-        """Return whether no evidence can change what is in force on a subject."""
+        """Return whether evidence can no longer change a subject's decision."""
         policy = self._subjects.policy(subject)
         if policy is None or policy.revise or policy.level is not Level.COMMITTED:
             return False
@@ -194,29 +195,29 @@ class DecisionCoordinator:
         return self._subjects.open
 
     def view(self, subject: str, now_ns: int) -> View:
-        """Return what the evidence on a subject says now."""
+        """Return a summary of the current evidence on a subject."""
         return self._subjects.view(subject, now_ns, self._given.get(subject))
 
     def policy(self, subject: str) -> Policy | None:
-        """Return the policy that serves a subject."""
+        """Return the policy that applies to a subject."""
         return self._subjects.policy(subject)
 
     def level(self, subject: str) -> Level:
-        """Return the level at which a subject is decided; those without a policy: committed."""
+        """Return a subject's decision level; COMMITTED if it has no policy."""
         policy = self._subjects.policy(subject)
         return Level.COMMITTED if policy is None else policy.level
 
     def current(self, subject: str) -> Decision | None:
-        """Return the decision in force, at the level of the subject."""
+        """Return the current decision at the subject's level."""
         if self.level(subject) is Level.FUSED:
             return self._fused.get(subject)
         return self._state.ledger.current(subject)
 
     def waits(self, subject: str) -> bool:
         """
-        Return whether a follower may leave new evidence on a subject to its next tick.
+        Return whether a follower may defer new evidence on a subject to its next tick.
 
-        Before the first decision it could only wait for the leader, which is mostly done by then.
+        Before the first decision it would only wait for the leader, which is usually done by then.
         """
         return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
 
@@ -224,9 +225,9 @@ class DecisionCoordinator:
         self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
     ) -> tuple[list[Command], list[Decision]]:
         """
-        Judge open subjects by their policies.
+        Evaluate open subjects against their policies.
 
-        :param subjects: those to look at; ones that are not open are passed over.
+        :param subjects: subjects to evaluate; those that are not open are skipped.
         :param alive: robots whose evidence is worth waiting for.
         :param leads: whether this robot is the leader.
         :returns: commands for the log, and decisions to publish.
@@ -253,7 +254,7 @@ class DecisionCoordinator:
         first_ns = self._subjects.first_ns(subject)
         self._close(subject, now_ns)
         if self.current(subject) is not None or (attempt and attempt.said_no_quorum):
-            # The decision in force stays in force, or the answer was given already.
+            # The current decision stays valid, or an answer was already published.
             return
         missing = self.sight.missing(subject, verdict.voters)
         reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
@@ -302,7 +303,7 @@ class DecisionCoordinator:
         self._fused[subject] = decision
         decisions.append(decision)
         if not same:
-            # Where robots average, each holds only its own evidence.
+            # With averaging, each robot holds only its own evidence.
             votes = self._votes(subject, verdict.voters or (self._config.robot,), now_ns)
             self._audit(decision, votes, exact=True)
 
@@ -347,14 +348,14 @@ class DecisionCoordinator:
         self._subjects.close(subject, now_ns)
         self._closed.append(subject)
 
-    # -- the way back from the log ------------------------------------------------------------
+    # -- results from the log ----------------------------------------------------------------------
 
     def failed(self, request_id: str, status: Status, reason: str, now_ns: int) -> Decision | None:
         """
-        Take note that a proposal of ours did not get into the log.
+        Record that one of our proposals was not committed.
 
-        :returns: what to publish: the first failure of a round says so, the round then tries
-            again for as long as its evidence is fresh.
+        :returns: the answer to publish, for the first failure of a round only. The round retries
+            while its evidence is fresh.
         """
         subject = self._in_flight.pop(request_id, None)
         attempt = None if subject is None else self._attempts.get(subject)
@@ -379,18 +380,18 @@ class DecisionCoordinator:
 
     @property
     def in_flight(self) -> KeysView[str]:
-        """Return the request ids of our proposals under way, as they are at any time."""
+        """Return a live view of the request ids of our in-flight proposals."""
         return self._in_flight.keys()
 
     def settled(self, request_id: str) -> None:
-        """Take note that a proposal, ours or not, has had its effect in the log, if any."""
+        """Record that the log has processed a proposal, ours or a peer's."""
         self._in_flight.pop(request_id, None)
 
     def applied(self, decision: Decision, now_ns: int) -> Decision:
         """
-        Take note of a decision from the log.
+        Process a decision from the log.
 
-        :returns: the decision with the latency and the missing robots as this one saw it.
+        :returns: the decision, with the latency and missing robots as observed locally.
         """
         subject = decision.subject
         first_ns = self._subjects.first_ns(subject)
@@ -405,7 +406,7 @@ class DecisionCoordinator:
         return replace(decision, reason=reason, latency_s=latency_s)
 
     def _votes(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
-        """Return the evidence of some robots that counts now, if the event log wants it."""
+        """Return the valid evidence of the given robots, if the event log needs it."""
         if not self.trail.enabled:
             return ()
         held = filter(None, [self._subjects.evidence(subject, robot, now_ns) for robot in robots])
@@ -417,21 +418,22 @@ class DecisionCoordinator:
         self.trail.decided(decision, policy.labels, votes, exact=exact)
 
     def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
-        """Return whose evidence an answer lacks that is not sure."""
+        """Describe whose evidence is missing from a low-confidence answer."""
         missing = self.sight.missing(subject, voters) if status is Status.LOW_CONFIDENCE else ''
         return evidence_of(len(voters)) + missing if missing else ''
 
 
 def _is_of(decision: Decision, attempt: _Attempt) -> bool:
-    """Return whether the log has taken the last proposal; an earlier one may come through late."""
+    """Return whether the decision is our latest proposal, not a delayed earlier one."""
     verdict = attempt.verdict
     made = (decision.choice, decision.confidence, decision.voters)
     return verdict is not None and (verdict.choice, verdict.confidence, verdict.voters) == made
 
 
 def _gives_way(current: Decision, verdict: Verdict, revise: bool) -> bool:
-    """Return whether what is in force gives way to what the evidence says now."""
+    """Return whether a new verdict replaces the current decision."""
     if current.status is Status.LOW_CONFIDENCE and verdict.status is Status.DECIDED:
-        # It was the best guess at a deadline; the same label counts as well, now firmly.
+        # It was a best guess at the deadline, so a firm verdict replaces it even with the same
+        # label.
         return True
     return revise and current.choice != verdict.choice

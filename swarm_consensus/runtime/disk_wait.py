@@ -1,12 +1,12 @@
 """
-What goes on while the disk of a robot works on a write.
+Keeps a robot responsive during a slow disk write.
 
-The thread of a runtime writes by itself, as to hand each write to another thread would make every
-decision wait for two threads to wake. But a card that clears its blocks may take seconds, and the
-others would take the robot for dead: a leader whose followers all stall so for an election timeout
-would step down, though it is well. So a second thread stands by. Where a write lasts longer than a
-heartbeat, it speaks for the robot, and takes in what comes so that nothing is lost, until the
-write is done. Meanwhile the first thread touches nothing, and the second does only this.
+The runtime thread does its own writes, since handing them to another thread would add two thread
+wake-ups to every decision. But a flash card that erases blocks can stall for seconds, and peers
+would consider the robot dead: a healthy leader whose followers all stall for an election timeout
+would step down. So if a write lasts longer than a heartbeat, a standby thread sends heartbeats and
+buffers incoming frames until it completes. The runtime thread touches no state meanwhile, and the
+standby thread does nothing else.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 
 class AttendedStorage(StorageWrapper):
     """
-    A storage that lets another thread do something while it writes.
+    Storage wrapper that lets another thread run a callback during a write.
 
-    :ivar writing: set when a write begins; whoever waits for it clears it.
+    :ivar writing: set when a write starts; the waiting thread clears it.
     """
 
     def __init__(self, storage: Storage) -> None:
@@ -34,11 +34,11 @@ class AttendedStorage(StorageWrapper):
 
     @property
     def write_number(self) -> int:
-        """Return the number of the write under way; 0: none is."""
+        """Return the number of the write in progress, or 0 if there is none."""
         return self._write if self._under_way else 0
 
     def meanwhile(self, number: int, act: Callable[[], None]) -> bool:
-        """Do something, unless a write is over; returns whether it was not. It ends only later."""
+        """Run `act` within write `number`; return False if that write has finished."""
         with self._turn:
             if self.write_number != number:
                 return False

@@ -1,11 +1,10 @@
 """
-Runs a robot's runtime in a thread of its own, on a real clock.
+Runs a robot's runtime in its own thread, on a real clock.
 
-Callbacks of the middleware only put inputs into the queue here and return; the runtime works at
-its own pace, so a disk that syncs slowly never blocks the executor. Frames do not pass through
-other threads at all: this one waits for them itself. It sleeps until an input or a frame comes or
-a timer of the protocols is due. Only while its disk is slow a second thread stands in for it
-(disk_wait.py).
+Middleware callbacks only enqueue inputs and return, so a slow disk sync never blocks the executor.
+Frames do not pass through other threads: the runtime thread waits for them directly. It sleeps
+until an input or frame arrives or a protocol timer is due. A standby thread takes over only during
+slow writes (disk_wait.py).
 """
 
 from __future__ import annotations
@@ -20,18 +19,18 @@ from swarm_consensus.runtime.disk_wait import AttendedStorage
 from swarm_consensus.runtime.events import Input, Notice, Output
 from swarm_consensus.runtime.ports import Inbox
 
-# Inputs taken in one step, so that timers and the disk get their turn in a flood.
+# Maximum inputs per step, so that a flood does not starve timers and disk writes.
 STEP_INPUTS_MAX = 256
-# Frames kept for a runtime that waits for its disk; the middleware keeps some more.
+# Maximum number of frames buffered during a slow write; the middleware buffers some more.
 KEPT_MAX = 16_384
-# A disk that works longer on one write is as good as broken: then nobody stands in any more.
+# If one write takes longer, the disk counts as broken and the standby thread stops covering for it.
 STAND_IN_S_MAX = 10.0
-# A write that took so long is told of.
+# Writes that take at least this long are reported.
 STALL_TOLD_S = 0.5
 
 
 class MonotonicClock:
-    """The clock of the operating system that never runs backward."""
+    """The operating system's monotonic clock."""
 
     def now_ns(self) -> int:
         """Return the nanoseconds since an arbitrary origin."""
@@ -39,26 +38,26 @@ class MonotonicClock:
 
 
 class Steppable(Protocol):
-    """What the driver needs of a runtime."""
+    """Interface that the driver requires of a runtime."""
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
-        """Take inputs in, do everything that is due, return what is to be told."""
+        """Process the inputs, run all due work and return the outputs."""
 
     def flush(self) -> None:
-        """Send what waited for more to go with it."""
+        """Send the messages held back for batching."""
 
     def sleep_ns(self) -> int:
-        """Return how long nothing is due unless an input comes."""
+        """Return how long the runtime can sleep if no input arrives."""
 
     @property
     def disk(self) -> AttendedStorage:
-        """The storage, which tells when it writes."""
+        """The storage, which signals when it is writing."""
 
     def stand_in(self) -> None:
-        """Show the others that this robot is there; from another thread, while `disk` writes."""
+        """Send a heartbeat; called from another thread while `disk` is writing."""
 
     def farewell(self) -> None:
-        """Tell the others that this robot leaves; only `close` follows."""
+        """Notify the peers that this robot is leaving; only `close` may follow."""
 
     def close(self) -> None:
         """Release the storage."""
@@ -66,15 +65,15 @@ class Steppable(Protocol):
 
 class Driver:
     """
-    The thread of a runtime.
+    The thread that runs a runtime.
 
-    :param open_runtime: makes the runtime; called in the thread, because the storage belongs to
-        the thread that opened it.
-    :param inbox: where frames come in.
+    :param open_runtime: runtime factory; called in the thread, because the storage belongs to the
+        thread that opened it.
+    :param inbox: source of incoming frames.
     :param deliver: called in the thread with the outputs of each step.
-    :param failed: called in the thread, once, with what ended it; no output follows.
-    :param patience_s: how long a write may take before somebody stands in for the runtime, and
-        between two signs of life; a heartbeat serves well.
+    :param failed: called once in the thread with the exception that stopped it; no output follows.
+    :param patience_s: write duration after which the standby thread takes over, and the interval
+        between its heartbeats; the heartbeat period is a good value.
     """
 
     def __init__(
@@ -92,13 +91,13 @@ class Driver:
         self._inbox = inbox
         self._patience_s = patience_s
         self._inputs: deque[Input] = deque()
-        # By whom stands in: frames that came, how long a write has taken, and what went wrong.
+        # Set by the standby thread: buffered frames, duration of the stall, and any error.
         self._kept: deque[Input] = deque()
         self._stalled_s = 0.0
         self._stand_in_error: Exception | None = None
         self._ended = threading.Event()
-        # Said before the queue is looked at for the last time, so whoever puts something in and
-        # finds it unsaid knows that it will be seen.
+        # Set before the final queue check, so a producer that enqueues an item and then reads False
+        # knows that the item will be seen.
         self._asleep = False
         self._stopping = False
         self._opened = threading.Event()
@@ -109,8 +108,8 @@ class Driver:
         """
         Start the thread and wait until the runtime is open.
 
-        :raises Exception: what opening raised, e.g. a StorageError.
-        :raises TimeoutError: not open in time.
+        :raises Exception: any exception raised while opening, e.g. a StorageError.
+        :raises TimeoutError: if the runtime does not open in time.
         """
         self._thread.start()
         if not self._opened.wait(timeout_s):
@@ -120,27 +119,27 @@ class Driver:
 
     @property
     def waiting(self) -> int:
-        """Return how many inputs wait for the runtime to take them in."""
+        """Return the number of queued inputs."""
         return len(self._inputs)
 
     def put(self, item: Input) -> None:
-        """Hand an input to the runtime; never blocks."""
+        """Queue an input for the runtime; never blocks."""
         self._inputs.append(item)
         if self._asleep:
-            # Once for all that comes until the thread is awake.
+            # One wake-up covers all inputs that arrive until the thread is awake.
             self._asleep = False
             self._inbox.wake()
 
     def flush(self) -> None:
-        """Send now what would be sent before the thread sleeps; for `deliver`, in the thread."""
+        """Flush now instead of before the next sleep; call from `deliver`, in the thread."""
         if self._runtime is not None and not self._inputs:
             self._runtime.flush()
 
     def stop(self, timeout_s: float = 10.0) -> None:
         """
-        End the thread after the step it is in; what is queued is not looked at any more.
+        Stop the thread after the current step, discarding queued inputs.
 
-        :raises TimeoutError: the step did not end in time.
+        :raises TimeoutError: if the step does not finish in time.
         """
         self._stopping = True
         self._inbox.wake()
@@ -186,7 +185,7 @@ class Driver:
                 return
             inputs = self._take()
             if not inputs and runtime.sleep_ns() > 0:
-                # Woken for nothing: by a frame of our own that came back.
+                # Spurious wake-up: DDS delivered our own frame.
                 continue
             outputs = runtime.step(inputs)
             if self._stand_in_error is not None:
@@ -197,7 +196,7 @@ class Driver:
                 self._deliver(outputs)
 
     def _take(self) -> list[Input]:
-        # Requests of this robot's own users first: they are few, frames may come in a flood.
+        # Take local requests first: they are few, while frames may arrive in a flood.
         taken = _oldest(self._inputs, STEP_INPUTS_MAX) if self._inputs else []
         if self._kept:
             taken += _oldest(self._kept, STEP_INPUTS_MAX - len(taken))
@@ -208,7 +207,7 @@ class Driver:
     # -- while the disk is slow -----------------------------------------------------------------
 
     def _stand_by(self, runtime: Steppable, disk: AttendedStorage) -> None:
-        """Wait for a write that takes long, and stand in for the runtime until it is over."""
+        """Wait for a slow write and send heartbeats until it completes."""
 
         def stand_in() -> None:
             runtime.stand_in()
@@ -217,13 +216,14 @@ class Driver:
 
         while True:
             disk.writing.wait()
-            # In this order: the end is said by both, and clearing must not take that back.
+            # Clear before checking `_ended`: shutdown sets both events, and must not be missed.
             disk.writing.clear()
             if self._ended.is_set():
                 return
             number, waited_s = disk.write_number, 0.0
             while waited_s < STAND_IN_S_MAX:
-                # Also where the write is over already: else each quick one would wake this thread.
+                # Wait even if the write has finished; otherwise every fast write would wake this
+                # thread.
                 if self._ended.wait(self._patience_s):
                     return
                 waited_s += self._patience_s
@@ -244,5 +244,5 @@ class Driver:
 
 
 def _oldest(queue: deque[Input], count_max: int) -> list[Input]:
-    """Take the first items out of a queue that other threads may add to."""
+    """Pop the oldest items from a queue that other threads may append to."""
     return [queue.popleft() for _ in range(min(len(queue), count_max))]

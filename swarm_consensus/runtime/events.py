@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and what comes out of it: plain values, one type each."""
+"""Input and output value types of a robot's runtime."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.transport.outbox import ClassTraffic
 
 @value
 class FrameArrived:
-    """A frame from the radio, unchecked."""
+    """A received frame that has not been validated yet."""
 
     header: FrameHeader
     batch: bytes
@@ -28,9 +28,9 @@ class FrameArrived:
 @value
 class FrameUnreadable:
     """
-    Something on the topics of the frames that is no frame.
+    A message on a frame topic that is not a valid frame.
 
-    :param size: bytes of it.
+    :param size: message size in bytes.
     """
 
     size: int
@@ -38,7 +38,7 @@ class FrameUnreadable:
 
 @value
 class FramesOutOfReach:
-    """Frames of robots that this one does not hear over a simulated radio; none of them is here."""
+    """Number of frames dropped because their senders are out of simulated radio range."""
 
     count: int
 
@@ -58,12 +58,13 @@ class Tuned:
 @value
 class Peer:
     """
-    Another robot as seen from here.
+    State of a peer as seen by this robot.
 
-    :param silence_ns: since last heard; -1: never heard.
-    :param match_index: log known to be stored there; 0 where this robot does not lead.
-    :param state: of its membership; None: nobody has told of it.
-    :param guest: swarm.yaml does not name it.
+    :param silence_ns: time since the last frame from the peer; -1 if none was received.
+    :param match_index: highest log index known to be stored on the peer; 0 unless this robot is the
+        leader.
+    :param state: membership state; None if it has not been reported.
+    :param guest: whether the peer is not listed in swarm.yaml.
     """
 
     robot: str
@@ -78,10 +79,10 @@ class Peer:
 @value
 class PeerLink:
     """
-    The link to a peer with which this robot exchanges frames regularly. None: not measured.
+    Link statistics of a regularly contacted peer; unmeasured values are None.
 
-    :param loss_in: share of the peer's datagrams that did not arrive here, 0..1.
-    :param loss_out: share of this robot's datagrams that did not arrive there.
+    :param loss_in: fraction of the peer's datagrams that did not reach this robot, 0..1.
+    :param loss_out: fraction of this robot's datagrams that did not reach the peer.
     :param lag: log entries that this robot has applied and the peer has not.
     :param problem: why the peer is alive but unhealthy; '' if no problem is known.
     """
@@ -101,9 +102,9 @@ class RadioStatus:
 
     :param sent_packets: IP packets, counting every copy of a frame.
     :param sent_bytes: size of these packets, with all headers from IP upwards.
-    :param bytes_per_second: the budget `radio_bytes_per_second`; 0: none.
-    :param direct: frames travel to their receivers only. Silence of a peer then says nothing,
-        unless it is in `links`.
+    :param bytes_per_second: the `radio_bytes_per_second` budget; 0 if there is none.
+    :param direct: whether frames are sent only to their receivers. A peer's silence is then
+        meaningless unless it is in `links`.
     :param legacy: robots that keep the swarm from using direct frames.
     :param problem: why this robot makes no progress; '' if no problem is known.
     """
@@ -122,28 +123,30 @@ class RobotStatus:
     """
     The status of the swarm, as one robot sees it (msg/SwarmStatus.msg).
 
-    :param learners: robots that hold the log without a vote.
-    :param changing_membership: two memberships hold at once, and both need their quorum.
-    :param first_index: first index of the log that is stored here; a snapshot covers what was
-        before.
-    :param lost: this robot's log was lost; it does not count until the swarm lets it in again.
-    :param agreed_quorum_size: robots that must be heard so that the level AGREED can decide.
-    :param agreed_open: epochs of that level that are under way.
-    :param accused: robots that are proved to have lied.
-    :param traffic: counters of the messages in each traffic class, in their order.
-    :param bytes_per_second: budget of this robot; 0: none.
-    :param guest: this robot takes part although neither swarm.yaml nor the log names it.
-    :param health: 0 if this robot is well; for each point it gives the others one probe time more,
-        because it is slow itself.
-    :param task_problems: problems with the sharing of tasks; for diagnostics and not in the
-        message, like all that follow.
-    :param bids_bent: bids of this robot that were lowered because gains rose.
-    :param sees: whether its beliefs count, or why not, in a few words (runtime/sight.py).
-    :param sight_problems: the same in full.
-    :param format: newest format that all members know, and that is therefore used.
-    :param lagging: robots that are there and do not know that format.
-    :param admission: what to do if swarm.yaml and the log name different robots.
-    :param radio: traffic and links; None: unknown.
+    :param learners: robots that replicate the log but do not vote.
+    :param changing_membership: whether two memberships are active at once, each of which needs a
+        quorum.
+    :param first_index: first log index stored on this robot; a snapshot covers the earlier entries.
+    :param lost: whether this robot's log was lost; the robot is not counted until the swarm
+        readmits it.
+    :param agreed_quorum_size: number of reachable robots that level AGREED needs to decide.
+    :param agreed_open: number of AGREED epochs in progress.
+    :param accused: robots proven to have lied.
+    :param traffic: message counters, in traffic class order.
+    :param bytes_per_second: byte budget of this robot; 0 if there is none.
+    :param guest: whether this robot takes part without being listed in swarm.yaml or the log.
+    :param health: 0 if this robot is healthy; each point means it is slower and gives its peers one
+        more probe timeout.
+    :param task_problems: task allocation problems. This and all later fields are for diagnostics
+        and are not in the message.
+    :param bids_bent: number of this robot's bids that were lowered because gains rose.
+    :param sees: short summary of whether this robot's beliefs are accepted, or why not
+        (runtime/sight.py).
+    :param sight_problems: full descriptions of the problems summarized in `sees`.
+    :param format: format in use: the newest that all members support.
+    :param lagging: live robots that do not support the format in use.
+    :param admission: advice if swarm.yaml and the log list different robots.
+    :param radio: traffic and link statistics; None if unknown.
     """
 
     swarm: str
@@ -187,7 +190,7 @@ class RobotStatus:
 
 @value
 class StatusReport:
-    """To publish: the status, as it changed or as its period came round."""
+    """Status to publish, on change or periodically."""
 
     status: RobotStatus
 
@@ -195,10 +198,10 @@ class StatusReport:
 @value
 class FlowNotification:
     """
-    To publish: what producers should heed, while the byte budget is short (msg/FlowControl.msg).
+    Flow control for producers while the byte budget is tight (msg/FlowControl.msg).
 
-    :param belief_rate_max_hz: most beliefs a second of each producer; 0.0: no limit.
-    :param pressure: of each traffic class in their order, 0.0..1.0 (`Outbox.pressure`).
+    :param belief_rate_max_hz: maximum beliefs per second for each producer; 0.0 for no limit.
+    :param pressure: pressure of each traffic class, in class order, 0.0..1.0 (`Outbox.pressure`).
     """
 
     belief_rate_max_hz: float
@@ -208,10 +211,10 @@ class FlowNotification:
 @value
 class BeginAgain:
     """
-    This robot has to boot again before it takes part; the last output. See past.py.
+    Final output: this robot must restart before it can take part. See past.py.
 
-    :param above: the number of the boot has to be larger.
-    :param forgot: the disk is an older copy, and by what that was found; '': it is not.
+    :param above: value that the next incarnation number must exceed.
+    :param forgot: how the disk was found to be an older copy; '' if it is not one.
     """
 
     above: int
@@ -220,14 +223,14 @@ class BeginAgain:
 
 @value
 class NameTaken:
-    """Another robot of this name is in the swarm; this one has stopped taking part."""
+    """Another robot in the swarm has the same name; this robot has stopped participating."""
 
     reason: str
 
 
 @value
 class Outdated:
-    """The swarm uses what this release does not know; this robot has stopped taking part."""
+    """The swarm uses a format unknown to this release; this robot has stopped participating."""
 
     reason: str
 
@@ -235,11 +238,11 @@ class Outdated:
 @value
 class Misbehaved:
     """
-    A robot is proved to have lied (msg/Misbehaviour.msg).
+    Report that a robot is proven to have lied (msg/Misbehaviour.msg).
 
-    :param what: it did, in words.
-    :param excluded: whether it is heard no more.
-    :param proof: two frames that it signed, as an Accusation on the wire.
+    :param what: description of the misbehaviour.
+    :param excluded: whether the robot is now ignored.
+    :param proof: two frames signed by the robot, as a serialized Accusation.
     """
 
     robot: str
@@ -251,9 +254,9 @@ class Misbehaved:
 @value
 class Notice:
     """
-    Something a person should read in the log of the robot.
+    A message for the operator, written to the node's logger.
 
-    :param error: somebody has to do something, and the text says what.
+    :param error: whether the operator must take the action described in the text.
     """
 
     text: str
@@ -277,7 +280,7 @@ Output = (
 if not TYPE_CHECKING:
 
     def __getattr__(name: str) -> Any:
-        """Return a request or response of a feature, by its name or an earlier one."""
+        """Look up a feature's request or response type by its current or former name."""
         now = FORMER_NAMES.get(name, name)
         if now in globals():
             return globals()[now]

@@ -1,9 +1,9 @@
 """
-Evidence on its way: from this robot and through it to all others, and from them into the subjects.
+Sends and relays evidence, and passes received evidence to the subjects.
 
-A robot signs its evidence where the swarm has keys, apart from the frame that carries it: others
-pass it on, and none of them can change it or say it for somebody else. What they can is to say that
-it has been on its way for another time than it was; the age at which it left its robot is signed.
+If the swarm has keys, a robot signs its evidence separately from the frame, so relays can neither
+modify nor forge it. They can only misreport the transit time; the age at which it left its origin
+is signed.
 """
 
 from __future__ import annotations
@@ -39,12 +39,12 @@ from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Receipt
 from swarm_consensus.transport.signing import Signer
 
-# What an item may take of a frame with others.
+# A batch of items may fill at most 1/BATCH_SHARE of a frame.
 BATCH_SHARE = 3
-# A robot out of reach counts as gone after so many times the silence of one in reach: its signs of
-# life take a hello at each robot on their way, and some of these are lost.
+# Timeout multiplier for robots out of direct range: their heartbeats need one hello per hop, and
+# some hellos are lost.
 FAR_FACTOR = 2
-# Over how much of the time between two hellos robots spread what several of them could say.
+# Messages that several robots could send are spread over 1/SPREAD_SHARE of the hello interval.
 SPREAD_SHARE = 5
 
 EVIDENCE_MESSAGES = (*MESSAGE_TYPES, Contribution)
@@ -53,9 +53,9 @@ EVIDENCE_MESSAGES = (*MESSAGE_TYPES, Contribution)
 @value
 class Evidence:
     """
-    The body of an item about a subject, as in `Contribution`.
+    Body of an item about a subject; the fields are as in `Contribution`.
 
-    :param age_us: when it left its robot.
+    :param age_us: age of the evidence when it left its origin.
     """
 
     labels_hash: int
@@ -86,7 +86,7 @@ def relay_config(config: RuntimeConfig, incarnation: int) -> RelayConfig:
     )
 
 
-# Evidence that counts nowhere, or has a place where it counts, is not asked for again.
+# Evidence rejected with one of these results is not requested again.
 _OF_NO_USE = (
     EvidenceResult.DECIDED,
     EvidenceResult.AGREED,
@@ -97,11 +97,11 @@ _OF_NO_USE = (
 
 class EvidenceExchange(Feature):
     """
-    The work of one robot on evidence that travels.
+    Runtime feature that exchanges evidence with peers.
 
-    :param swarm: hash of the name of the swarm.
-    :param signer: None: the swarm has no keys.
-    :ivar used: whether evidence on any subject travels.
+    :param swarm: hash of the swarm name.
+    :param signer: signs this robot's items; None if the swarm has no keys.
+    :ivar used: whether evidence is exchanged for any subject.
     """
 
     messages = EVIDENCE_MESSAGES
@@ -116,15 +116,15 @@ class EvidenceExchange(Feature):
         self._signer = signer
         self._log_members = core.log_members
         self._verifier = core.verifier
-        # Subjects with something new are added to it.
+        # Subjects with new evidence are added to this set.
         self._touched = core.touched
-        # What features say in the same way, and how often they did in this boot.
+        # Feature items that use the same relay, and their sequence number in this boot.
         self._carried = core.carried
         self._sequence = 0
-        # When and from which robot the message came that is being processed.
+        # Arrival time and sender of the message being processed.
         self._now_ns = 0
         self._from = ''
-        # Whether there may be something to do since it was last done.
+        # Whether new work may have arrived since the last `carry_out`.
         self._stirred = True
         self.used = config.objects or any(
             policy.labels and policy.level is not Level.AGREED for policy in config.policies
@@ -138,20 +138,20 @@ class EvidenceExchange(Feature):
         self._fusions = [each for each in (self._averages, self._robusts) if each.used]
         self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
         self._present: frozenset[str] = frozenset()
-        # The same, sorted, and of what: the membership and the tick.
+        # Sorted cache of `_present`, and its key: the membership and the tick.
         self._present_sorted: tuple[str, ...] = ()
         self._present_of: tuple[Sequence[str], int] = ((), -1)
         self._named = frozenset(config.robots)
 
-    # -- in -------------------------------------------------------------------------------------
+    # -- incoming ----------------------------------------------------------------------------------
 
     def tune(self, resend_ns: int) -> None:
-        """Set the time between two comparisons of what robots hold."""
+        """Set the interval at which robots compare their evidence."""
         ticks = hello_ticks(self._config, resend_ns)
         self._relay.hello_ticks = self._averages.round_ticks = self._robusts.round_ticks = ticks
 
     def put(self, contribution: Contribution) -> None:
-        """Tell the others what this robot believes; it counts here already."""
+        """Broadcast a belief that this robot has already accepted locally."""
         self._stirred = True
         policy = self._deciding.policy(contribution.subject)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
@@ -170,7 +170,7 @@ class EvidenceExchange(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take in a message of another robot."""
+        """Process a message from a peer."""
         if not self.used:
             return
         self._from = sender = receipt.sender
@@ -185,7 +185,7 @@ class EvidenceExchange(Feature):
         if not isinstance(message, Contribution):
             self._relay.receive(sender, message)
             return
-        # Without a signature of its own it can be told by the robot alone that has it.
+        # A bare contribution is unsigned, so it is accepted only from its origin.
         if message.robot != sender:
             self._deciding.dropped['FORGED'] += 1
             return
@@ -197,7 +197,7 @@ class EvidenceExchange(Feature):
         self._relay.receive(sender, Items((item,)))
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Let ticks pass."""
+        """Advance the timers by `ticks`."""
         self._stirred = True
         self._relay.pass_time(ticks)
         for fusion in self._fusions:
@@ -207,7 +207,7 @@ class EvidenceExchange(Feature):
         """
         Return the robots whose evidence counts and is worth waiting for, sorted.
 
-        :param alive: robots that the membership knows to be there.
+        :param alive: robots that the membership reports as alive.
         :param left: robots that have left.
         """
         if not self.used:
@@ -228,7 +228,7 @@ class EvidenceExchange(Feature):
         return self._present_sorted
 
     def _seat_guests(self, came: frozenset[str], gone: frozenset[str]) -> None:
-        """Let guests of the swarm have a place among the robots around this one."""
+        """Add arriving guests to the neighbour table and remove departed ones."""
         if self._config.open_membership:
             for robot in sorted(gone - self._named):
                 self._relay.neighbours.leave(robot)
@@ -237,10 +237,10 @@ class EvidenceExchange(Feature):
 
     def serves(self, robot: str, subject: str) -> bool:
         """
-        Return whether evidence of a robot counts at this one, as far as swarm.yaml goes.
+        Return whether swarm.yaml allows this robot to use another robot's evidence.
 
-        Robots that it does not name have no part in agreements, and none in sums and in trimmed
-        means, where all must be known to all; and in the log once they were let in.
+        Unlisted robots are excluded from agreements, sums and trimmed means, which require all
+        robots to know each other. They take part in the log once admitted.
         """
         if robot in self._named and not self._config.guest:
             return True
@@ -251,10 +251,10 @@ class EvidenceExchange(Feature):
             return {robot, self._config.robot} <= self._log_members.robots
         return policy.level is Level.FUSED and policy.gossip is Gossip.EXACT
 
-    # -- out ------------------------------------------------------------------------------------
+    # -- outgoing ----------------------------------------------------------------------------------
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks, at least 1, until the next timer is due."""
         if not self.used:
             return NEVER
         ticks = min(self._relay.idle_ticks(), self._routes.idle_ticks())
@@ -263,7 +263,7 @@ class EvidenceExchange(Feature):
         return ticks
 
     def carry_out(self, sender: Sender, now_ns: int) -> None:
-        """Send what there is to send."""
+        """Send the pending messages."""
         closed = self._deciding.take_closed()
         if not self.used or not (self._stirred or closed or self._carried.waits):
             return
@@ -291,7 +291,7 @@ class EvidenceExchange(Feature):
             self._deciding.dropped.update(self._relay.dropped)
             self._relay.dropped.clear()
 
-    # -- what the relay asks --------------------------------------------------------------------
+    # -- relay callbacks ---------------------------------------------------------------------------
 
     def _wants(self, topic: str) -> bool:
         if self._carried.taker(topic) is not None:
@@ -361,7 +361,7 @@ class EvidenceExchange(Feature):
 
 
 def _item(contribution: Contribution) -> Item:
-    """Return evidence in the form in which it travels."""
+    """Convert a contribution to a relay item."""
     body = Evidence(
         contribution.labels_hash,
         contribution.log_likelihood,

@@ -1,9 +1,10 @@
 """
-Where evidence travels in a large swarm (overlay.py).
+Routing of evidence in a large swarm (overlay.py).
 
-Evidence on a committed subject goes to the voters, which decide. Its robot repeats it at growing
-intervals. A learner asks the leader for the evidence of the others only while it has to say why a
-subject is not decided. Other evidence goes to all robots, and neighbours repair what was lost.
+Evidence on a committed subject goes to the voters, which decide. Its origin resends it at
+increasing intervals. A learner requests the other robots' evidence from the leader only while it
+must explain why a subject is undecided. Other evidence goes to all robots, and neighbours repair
+losses.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ class EvidenceRoutes:
     """
     Chooses the receivers of the messages of a relay.
 
-    :param needs_range: some subject is fused over the graph of robots in range, which only
+    :param needs_range: whether any subject is fused over the graph of robots in range, which only
         broadcasts reveal.
     """
 
@@ -39,7 +40,7 @@ class EvidenceRoutes:
         self._digests: tuple[object, ...] = ()
 
     def update(self) -> None:
-        """Follow the size of the swarm and this robot's part in it."""
+        """Adapt the routing to the swarm size and this robot's role."""
         overlay, core = self._sender.overlay, self._core
         large = overlay.large and not self._needs_range
         self._relay.for_voters = self._for_voters if large and overlay.audience else None
@@ -59,7 +60,8 @@ class EvidenceRoutes:
         elif relay.for_voters is None or send.to:
             sender.offer(message, send.to, send.key)
         elif isinstance(message, Items) and self._for_voters(message.items[0].topic):
-            # Half a period more, so that a robot that believes at that rate repeats nothing.
+            # Wait an extra half period, so that a robot producing beliefs at that rate never
+            # resends.
             interval = relay.hello_ticks
             self._repeats[message.items[0].topic] = relay.now + interval * 3 // 2, interval
             self._to_voters(message.items[0])
@@ -69,14 +71,14 @@ class EvidenceRoutes:
             sender.gossip(message, send.key)
 
     def forward(self, item: Item, sender: str) -> None:
-        """Pass new evidence of a peer on to the voters, which it may not reach."""
+        """Forward a peer's new evidence to the voters, which the peer may not reach."""
         voters = self._core.raft.membership.voters
         if self._relay.for_voters and self._for_voters(item.topic) and sender not in voters:
             if self._robot not in voters and self._core.raft.has_quorum:
                 self._sender.offer(Items((item,)), (self._core.raft.leader,))
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, a repeat is due."""
+        """Return the number of ticks, at least 1, until the next repeat is due."""
         due = min((tick for tick, _ in self._repeats.values()), default=NEVER)
         return max(1, due - self._relay.now)
 

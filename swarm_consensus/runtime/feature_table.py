@@ -1,4 +1,4 @@
-"""The features of a robot, a line for each, and what follows from them."""
+"""Table of a robot's features, and the type lists derived from it."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ REPLICATED_TYPES = tuple([each.replicated for each in FEATURES if each.replicate
 COMMANDS = command_codec(REPLICATED_TYPES)
 
 _WITH_REQUESTS: tuple[type[Feature], ...] = (SubjectRequests, EvidenceExchange, *FEATURES)
-# All that the runtime of a robot takes in.
+# All input types of the runtime.
 INPUT_TYPES: tuple[type[Any], ...] = (
     *(FrameArrived, FrameUnreadable, FramesOutOfReach, Tuned),
     *[

@@ -1,17 +1,17 @@
-"""What passes between the runtime and whoever uses a feature; each feature has its own values."""
+"""Base classes of the values exchanged between a feature and its users."""
 
 from __future__ import annotations
 
 
 class FeatureInput:
-    """A value that goes into the runtime for a feature: a request, or what a node reports."""
+    """Base class of a feature's inputs: requests, and updates from a node."""
 
     __slots__ = ()
 
 
 class FeatureOutput:
     """
-    A value that a feature tells: a response, or news for a part of the node.
+    Base class of a feature's outputs: responses and notifications.
 
     A response has the `key` of its request.
     """

@@ -1,4 +1,4 @@
-"""The one interface by which the loop of a robot knows its features."""
+"""Interface between a robot's main loop and its features."""
 
 from __future__ import annotations
 
@@ -19,16 +19,20 @@ NEVER = 1 << 62
 
 class Feature:
     """
-    A feature of one robot; what it does not need it leaves as it is here.
+    Base class of a feature; subclasses override only the hooks they need.
 
-    :cvar requests: types of the requests that it takes, once the robot takes part in its swarm.
-    :cvar requests_at_boot: those that it takes even while the robot still listens for its name.
-    :cvar messages: types of the messages of other robots that it takes.
-    :cvar replicated: its part of the replicated state, where that came after the first release.
-    :cvar needs_disk: it takes no messages while the disk is full and the log stands still.
-    :cvar rounds_max: how often one step calls it again where what it proposed is committed at once.
-    :ivar dormant: nobody has used it in this boot, so time does not concern it: the loop leaves out
-        `pass_time`, `on_tick`, `step`, `expire` and `idle_ticks`. The feature ends that itself.
+    :cvar requests: request types handled once the robot has joined its swarm.
+    :cvar requests_at_boot: request types handled even while the robot is still checking for a
+        duplicate name.
+    :cvar messages: peer message types that the feature handles.
+    :cvar replicated: the feature's part of the replicated state, if it was added after the first
+        release.
+    :cvar needs_disk: whether the feature receives no messages while the log is paused by a full
+        disk.
+    :cvar rounds_max: maximum number of repeated calls in one step when its proposals commit
+        immediately.
+    :ivar dormant: whether the feature is unused in this boot; the loop then skips `pass_time`,
+        `on_tick`, `step`, `expire` and `idle_ticks`. The feature clears the flag itself.
     """
 
     requests: ClassVar[tuple[type[Any], ...]] = ()
@@ -45,80 +49,80 @@ class Feature:
         return True
 
     def __init__(self, core: Core) -> None:
-        """Begin with what the storage gave back."""
+        """Initialize the feature from the restored storage."""
 
     def handle(self, request: Any, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request of this robot's users in, or answer it at once."""
+        """Accept a local request, or respond to it immediately."""
         raise NotImplementedError
 
     def receive(
         self, receipt: Receipt[object], message: Any, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take a message of another robot in; the receipt says what is known of its frame."""
+        """Process a peer's message; `receipt` describes its frame."""
         raise NotImplementedError
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
-        Let ticks pass.
+        Advance the timers by `ticks`.
 
-        :param ticks_max: most that are worth making up for after a pause.
+        :param ticks_max: maximum number of ticks worth catching up on after a pause.
         """
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
-        """Put into the log what is due by time alone; ahead of all steps."""
+        """Propose timer-driven log entries; called before any feature's `step`."""
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """
-        Do what is due, once the log is applied as far as it goes.
+        Run the due work after all committed entries have been applied.
 
-        :param ticked: time has passed since the last step.
+        :param ticked: whether time has passed since the last step.
         """
 
     def needs_time(self) -> bool:
-        """Return whether the log has to count time, as something replicated ends by it."""
+        """Return whether committed time must advance because replicated state can expire."""
         return False
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Note what an entry of the log did; of the key-value store only `caught_up` tells."""
+        """Handle an applied log entry; key-value changes are reported only by `caught_up`."""
 
     def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
-        """Note that all is applied that is known to be decided, with these changes of keys."""
+        """Handle the key changes once all known committed entries are applied."""
 
     def read_confirmed(self, request_id: str, index: int) -> None:
-        """Note that a read of the log may be answered once `index` is applied."""
+        """Handle a confirmed read, which may be answered once `index` is applied."""
 
     def read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
-        """Note that a read of the log could not be confirmed."""
+        """Handle a log read that could not be confirmed."""
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Note that the replicated state came to where it is by a snapshot."""
+        """Handle the replacement of the replicated state by a snapshot."""
 
     def look_around(self) -> None:
-        """Note that a robot is there which was away: it may have missed something, or know more."""
+        """Handle a reconnected peer, whose state may be behind or ahead of ours."""
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the requests whose deadline has passed."""
+        """Expire the requests whose deadline has passed."""
 
     def dropped(self) -> Mapping[str, int]:
-        """Return how much was not taken in, by the reason."""
+        """Return the number of dropped inputs by reason."""
         return {}
 
     def status(self) -> dict[str, Any]:
-        """Return the fields of `RobotStatus` that are this feature's."""
+        """Return this feature's fields of `RobotStatus`."""
         return {}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, something could be due by time alone."""
+        """Return the number of ticks, at least 1, until a timer may be due."""
         return NEVER
 
 
 def with_own(hook: str, features: Iterable[Feature]) -> list[Feature]:
-    """Return the features that do something in a method of the interface: most do in few."""
+    """Return the features that override the given hook; most override only a few."""
     return [each for each in features if getattr(type(each), hook) is not getattr(Feature, hook)]
 
 
 def ticks_until(due_ns: int | None, now_ns: int, tick_ns: int) -> int:
-    """Return after how many ticks, at least 1, a time has come; None: it never does."""
+    """Return the number of ticks, at least 1, until `due_ns`; NEVER if it is None."""
     return NEVER if due_ns is None else max(1, -(-(due_ns - now_ns) // tick_ns))

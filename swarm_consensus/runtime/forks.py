@@ -1,8 +1,8 @@
 """
-What people are told where what was committed has two continuations (raft/status.Contradiction).
+Operator notices for a forked log (raft/status.Contradiction).
 
-A disk was put back to an older copy, and others who did not know better went on from there. No
-robot can say whose data counts, so each keeps its own, and people choose.
+A fork occurs when a disk is restored from an older copy and uninformed robots continue from there.
+The robots cannot tell which data is right, so each keeps its own and the operator chooses.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ WHAT_TO_DO = (
 
 
 class ForkNotices:
-    """Says once of each robot that its log contradicts this one's."""
+    """Reports once per peer that its log contradicts ours."""
 
     def __init__(self) -> None:
         self._told: set[str] = set()
 
     def news(self, contradictions: tuple[Contradiction, ...]) -> bool:
-        """Return whether there is something to say."""
+        """Return whether there is an unreported contradiction."""
         return any(each.robot not in self._told for each in contradictions)
 
     def tell(self, status: RaftStatus, outputs: list[Output]) -> None:
-        """Tell what is new."""
+        """Report new contradictions."""
         for each in status.contradictions:
             if each.robot not in self._told:
                 self._told.add(each.robot)

@@ -1,12 +1,12 @@
 """
-Robots of several releases in one swarm: which kinds of messages, commands and records are used.
+Format negotiation: selects the message, command and record types of a mixed-release swarm.
 
-Each release that brings new kinds raises the number of its *format* (docs/wire.md). Robots tell
-each other the newest one that they know. Once all members know a newer one than the swarm uses, the
-leader has that committed, as a key of the key-value store, which every release applies alike. Until
-then nobody uses what is new, and each robot can go back to the release it came from.
+Each release that adds types increments its *format* number (docs/wire.md). Robots announce the
+newest format they support. Once all members support a newer format than the one in use, the leader
+commits it as a key in the key-value store, which every release applies identically. Until then the
+new types are unused, and any robot can be rolled back.
 
-What is new has frames of its own, which robots of an older release drop unread
+New types are sent in separate frames, which older releases drop unread
 (`transport.frame.FORMAT_MARK`).
 """
 
@@ -24,25 +24,26 @@ from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
-# 1 is that of the first release. A kind that comes with a newer one stands in wire.FORMATS.
+# The first release has format 1. Types added by later formats are listed in wire.FORMATS.
 NEWEST_FORMAT = 15
-# Key of the request by which this robot proposes it; those of users are not negative.
+# Request key of this robot's format proposal; user request keys are never negative.
 PROPOSAL = -2
 
-# A newcomer is told at once, but many that come together only once.
+# Rate limit: a new peer is notified immediately, but peers that join together share one
+# announcement.
 TELL_PERIOD_NS = SECOND // 2
-# What was lost on the way is said again: often until all know it, then so that a robot that was
-# brought back to an older release is noticed.
+# Announcements are repeated against loss: often until the format is in use, then rarely, to detect
+# a rolled-back robot.
 REPEAT_NS = 5 * SECOND
 REMIND_NS = 30 * SECOND
-# Who has not said for so long what it knows is of a release that does not say it.
+# A robot that has not announced its format for this long runs a release without announcements.
 SILENT_NS = 3 * REMIND_NS
 PROPOSAL_TIMEOUT_NS = 2 * SECOND
 
 
 @value
 class KnownFormat:
-    """The sender knows all formats up to this one."""
+    """Announcement that the sender supports all formats up to `newest`."""
 
     newest: Annotated[int, Bounds(minimum=1, maximum=2**31 - 1)]
 
@@ -54,11 +55,11 @@ def known_format(config: RuntimeConfig) -> int:
 
 class Formats:
     """
-    The formats as one robot knows them.
+    One robot's view of the formats in the swarm.
 
-    :param state: what the log determines.
-    :ivar known: the newest one that this robot may use.
-    :ivar due_ns: when it says so next.
+    :param state: the replicated state.
+    :ivar known: newest format that this robot may use.
+    :ivar due_ns: time of the next announcement.
     """
 
     def __init__(self, config: RuntimeConfig, state: ReplicatedState, now_ns: int) -> None:
@@ -67,7 +68,7 @@ class Formats:
         self._state = state
         self.known = known_format(config)
         self._told: dict[str, tuple[int, int]] = {}
-        # Members that do not know the format in force, and since when.
+        # Members that do not support the format in use, and since when.
         self._lagging: dict[str, tuple[int, int]] = {}
         self.due_ns = now_ns
         self._tell_from_ns = now_ns
@@ -75,12 +76,12 @@ class Formats:
 
     @property
     def in_force(self) -> int:
-        """Return the newest format that all members know, as far as the log is applied here."""
+        """Return the format in use, according to the locally applied log."""
         return self._state.format
 
     @property
     def outdated(self) -> str:
-        """Return why this release cannot take part any more; '' where it can."""
+        """Return why this release can no longer take part, or '' if it can."""
         in_force = self.in_force
         if in_force <= NEWEST_FORMAT:
             return ''
@@ -90,25 +91,25 @@ class Formats:
         )
 
     def allows(self, format_: int) -> bool:
-        """Return whether what came with a format may be used."""
+        """Return whether the types added by a format may be used."""
         return format_ <= self._state.format
 
-    # -- what the others know -----------------------------------------------------------------
+    # -- peer formats ------------------------------------------------------------------------------
 
     def heard(self, now_ns: int) -> None:
-        """Note that a robot was heard that was not there before: it is told soon."""
+        """Schedule an early announcement because a new peer has appeared."""
         self.due_ns = min(self.due_ns, max(now_ns, self._tell_from_ns))
 
     def told(self, robot: str, incarnation: int, message: KnownFormat) -> None:
-        """Take in what a robot knows in this boot; the next one may be of another release."""
+        """Record a peer's format for this boot; its next boot may run another release."""
         self._told[robot] = (incarnation, message.newest)
 
     def implied(self, robot: str, incarnation: int, format_: int) -> None:
-        """Note that the header of a frame shows that its sender knows a format."""
+        """Record that a frame header shows its sender to support a format."""
         self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))
 
     def message_due(self, now_ns: int) -> KnownFormat | None:
-        """Return what to tell all others now, if it is time."""
+        """Return the announcement to broadcast, if one is due."""
         if now_ns < self.due_ns:
             return None
         self._tell_from_ns = now_ns + TELL_PERIOD_NS
@@ -116,7 +117,7 @@ class Formats:
         return KnownFormat(self.known)
 
     def _newest(self, robot: str, incarnation: int) -> int:
-        """Return the newest format that a boot of a robot is known to know."""
+        """Return the newest format that a boot of a robot is known to support."""
         if robot == self._robot:
             return self.known
         told, newest = self._told.get(robot, (0, 1))
@@ -124,11 +125,11 @@ class Formats:
 
     def lagging(self, boots: Iterable[tuple[str, int]], now_ns: int) -> tuple[str, ...]:
         """
-        Return the robots that are there and do not know the format in force.
+        Return the live robots that do not support the format in use.
 
-        To be asked now and then: each has had its time to say what it knows.
+        Call this periodically; a robot is listed only after it has had time to announce its format.
 
-        :param boots: robots that are there, and the boot of each.
+        :param boots: live robots with their incarnations.
         """
         in_force = self.in_force
         if in_force == 1:
@@ -144,7 +145,7 @@ class Formats:
     def proposal(
         self, membership: Membership, peers: PeerTracker, now_ns: int
     ) -> KeyValueRequest | None:
-        """Return what the leader asks for when all members know a newer format."""
+        """Return the leader's upgrade request if all members support a newer format."""
         if self.allows(self.known) or now_ns - self._proposed_ns < PROPOSAL_TIMEOUT_NS:
             return None
         members = {*membership.voters, *membership.learners, *self._robots}

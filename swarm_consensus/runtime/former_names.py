@@ -1,4 +1,4 @@
-"""Earlier names of requests and responses: programs import them, and recordings hold them."""
+"""Former names of requests and responses, still used by imports and recordings."""
 
 FORMER_NAMES = {
     'ActivityBeat': 'ActivityHeartbeat',
@@ -49,10 +49,10 @@ FORMER_NAMES = {
     'WorkerTold': 'WorkerUpdate',
 }
 
-# The same of the packages of what requests contain.
+# Former names of the packages that define the types used in requests.
 FORMER_PACKAGES = {'protocols.parameters': 'protocols.model_exchange'}
 
-# Requests and responses of features once stood together in runtime/events.py.
+# Modules searched for the feature requests and responses imported from runtime/events.py.
 EVENT_MODULES = (
     'subject_events',
     'membership_events',

@@ -1,6 +1,6 @@
 """
-What the ways of fusing without a pool of all evidence share: a protocol for each subject, with the
-neighbours and in rounds (averages.py, robust_fusion.py).
+Shared base for fusion methods that do not pool all evidence: one round-based neighbour protocol per
+subject (averages.py, robust_fusion.py).
 """
 
 from __future__ import annotations
@@ -17,49 +17,49 @@ from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
 
 
 class Machine(Protocol):
-    """What the protocol of one subject can do."""
+    """Interface of one subject's protocol."""
 
     dropped: Counter[str]
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance the timers by `ticks`."""
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks, at least 1, until the next timer is due."""
 
     def take_effects(self) -> Effects | None:
-        """Return what is to be sent now."""
+        """Return the messages to send now."""
 
 
 class Work(Protocol):
-    """What is kept of one subject."""
+    """State kept for one subject."""
 
     @property
     def protocol(self) -> Machine:
-        """Return its protocol."""
+        """Return the subject's protocol."""
 
 
 WorkT = TypeVar('WorkT', bound=Work)
 
 
 def ticks(config: RuntimeConfig, time_ns: int) -> int:
-    """Return a time in whole ticks, one at least."""
+    """Convert a duration to whole ticks, at least 1."""
     return max(1, time_ns // config.tick_ns)
 
 
 def hello_ticks(config: RuntimeConfig, resend_ns: int) -> int:
-    """Return the ticks between two hellos; they are signs of life, and as frequent as those."""
+    """Return the hello interval in ticks; hellos double as heartbeats and are as frequent."""
     return ticks(config, min(resend_ns, config.presence_period_ns))
 
 
 class FusedSubjects(Generic[WorkT]):
     """
-    The subjects of one robot that are fused in one way.
+    The subjects of one robot that use the same fusion method.
 
-    :param neighbours: who is in reach.
-    :cvar gossip: of the policies of these subjects.
-    :ivar used: whether any subject is fused so.
-    :ivar round_ticks: between two rounds.
+    :param neighbours: the robots in range.
+    :cvar gossip: gossip mode in the policies of these subjects.
+    :ivar used: whether any subject uses this method.
+    :ivar round_ticks: number of ticks between rounds.
     """
 
     gossip: ClassVar[Gossip]
@@ -83,23 +83,23 @@ class FusedSubjects(Generic[WorkT]):
         self.round_ticks = hello_ticks(config, config.belief_resend_ns)
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance the timers by `ticks`."""
         self._now += ticks
         for each in self._works.values():
             each.protocol.pass_time(ticks)
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks, at least 1, until the next timer is due."""
         if not self._works:
             return 2**62
         return min([each.protocol.idle_ticks() for each in self._works.values()])
 
     def step(self, now_ns: int) -> list[str]:
-        """Put in what this robot believes now; returns the subjects about which more is known."""
+        """Contribute this robot's current beliefs and return the updated subjects."""
         raise NotImplementedError
 
     def take_effects(self) -> list[Effects | None]:
-        """Return what is to be sent now."""
+        """Return the messages to send now."""
         found: list[Effects | None] = []
         for each in self._works.values():
             found.append(each.protocol.take_effects())

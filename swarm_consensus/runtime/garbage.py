@@ -1,4 +1,4 @@
-"""How a program that runs robots has Python look for garbage."""
+"""Garbage collector tuning for programs that run robots."""
 
 from __future__ import annotations
 
@@ -6,17 +6,16 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 import gc
 
-# New objects before the young ones are searched, times that before the next older ones are, and
-# so on. The first bounds the pause, about 7 ms, and what garbage in cycles may take, some MB. It is
-# more than the objects of a few thousand proposals under way: with fewer these are searched, and
-# kept, and searched again, though all of them go soon, which took 1.6 us of each commit at each
-# robot. The oldest are next to never searched.
+# Thresholds for `gc.set_threshold`. The first bounds the pause (about 7 ms) and the memory held by
+# cyclic garbage (a few MB). It exceeds the object count of a few thousand in-flight proposals; with
+# a lower value these short-lived objects are scanned repeatedly, which costs 1.6 us per commit on
+# each robot. The oldest generation is almost never collected.
 GARBAGE_THRESHOLDS = (50_000, 10, 1_000)
 
 
 @contextmanager
 def paused_garbage_collector() -> Iterator[None]:
-    """Search for no reference cycles during imports: all they make stays."""
+    """Disable cycle collection during imports, whose objects are all long-lived."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -29,16 +28,16 @@ def paused_garbage_collector() -> Iterator[None]:
 @contextmanager
 def tamed_garbage_collector() -> Iterator[None]:
     """
-    Keep the search for reference cycles from taking more time than the work.
+    Tune the cycle collector so that it does not dominate the CPU time.
 
-    A log and its state are hundreds of thousands of objects that stay, and refer to each other in
-    no cycle; with Python's settings they are gone through again and again, which took half of the
-    CPU of a robot under load. What is there at the start is not looked at until the end; then all
-    is as it was before. Within another one it is the outer that ends this.
+    The log and its state consist of hundreds of thousands of long-lived objects without cycles.
+    With Python's defaults, rescanning them takes half of a loaded robot's CPU. Objects that exist
+    on entry are frozen until exit, when all settings are restored. If calls are nested, the outer
+    one unfreezes.
     """
     thresholds = gc.get_threshold()
-    # Python can only thaw all. Where something was frozen before, as in a fork server, what came
-    # since is left as it is: in the end it must be found, with the participant of DDS in it.
+    # Python can only unfreeze everything. If objects are already frozen, as in a fork server, do
+    # not freeze newer ones: they include the DDS participant and must be collectable at exit.
     frozen = gc.get_freeze_count()
     if not frozen:
         gc.collect()

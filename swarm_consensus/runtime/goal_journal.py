@@ -1,8 +1,9 @@
 """
-The action goals that missions have sent from this robot, and whose end it has not seen.
+Journal of the unfinished action goals that missions have sent from this robot.
 
-An action server goes on when its client dies. So a goal's id is on disk before the goal is sent.
-A goal that no step waits for is an orphan, which is cancelled until its server reports its end.
+An action server keeps running when its client dies, so a goal's id is persisted before the goal is
+sent. A goal that no step waits for is an orphan, which is cancelled repeatedly until its server
+reports that it has ended.
 """
 
 from __future__ import annotations
@@ -26,10 +27,10 @@ class Files(Protocol):
 
 class GoalJournal:
     """
-    One file for each goal: its name is the id, its content the action. Safe for any thread.
+    Thread-safe journal with one file per goal, named by its id and containing the action.
 
-    :param put: hands an input to the runtime.
-    :raises OSError: the files cannot be read.
+    :param put: passes an input to the runtime.
+    :raises OSError: if the files cannot be read.
     """
 
     def __init__(self, files: Files, put: Callable[[OrphanGoals], object]) -> None:
@@ -58,13 +59,13 @@ class GoalJournal:
             self._owned.add(goal)
 
     def abandon(self, goal: bytes | None = None) -> None:
-        """Make a goal an orphan, unless it has ended; None: all goals."""
+        """Mark an unfinished goal as an orphan; None marks all goals."""
         with self._lock:
             self._owned = set() if goal is None else self._owned - {goal}
             self._report()
 
     def close(self, goal: bytes) -> None:
-        """Forget a goal that has ended, or that its server does not know."""
+        """Remove a goal that has ended or is unknown to its server."""
         with self._lock:
             known = self._actions.pop(goal, None) is not None
             self._owned.discard(goal)
@@ -73,7 +74,7 @@ class GoalJournal:
             self._files.remove(goal.hex())
 
     def set_unserved(self, actions: set[str]) -> None:
-        """Name the actions whose servers are gone. Their orphans stay, but count as not running."""
+        """Set the actions that have no server; their orphans are kept but count as not running."""
         with self._lock:
             self._unserved = actions
             self._report()

@@ -1,4 +1,4 @@
-"""What a robot holds: tasks that the log has awarded to it, and where it is when they are done."""
+"""Tasks awarded to a robot, and its predicted state after completing them."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ class HeldTask:
     """
     A task that the log has awarded to this robot.
 
-    :ivar going: the user's node was told to begin.
-    :ivar stop_told: it was told to stop.
-    :ivar stop_reason: why.
-    :ivar report: what is to be said of it in the end, as soon as that is known.
-    :ivar said: something of it is on its way into the log.
-    :ivar end_ns: when it is about done, by its distance and its work; 0: it has not begun.
-    :ivar former: the earlier boot of this robot to which it was awarded; 0: it was this one.
+    :ivar going: whether the user's node was told to start.
+    :ivar stop_told: whether the user's node was told to stop.
+    :ivar stop_reason: reason for the stop request.
+    :ivar report: final report to submit; None until it is known.
+    :ivar said: whether a report for the task is in flight.
+    :ivar end_ns: estimated completion time, from distance and work; 0 if the task has not started.
+    :ivar former: earlier boot of this robot that was awarded the task; 0 for the current boot.
     """
 
     record: TaskRecord
@@ -39,7 +39,7 @@ class HeldTask:
 
 
 def worker_to_come(worker: Worker | None, held: Iterable[HeldTask], now_ns: int) -> Worker | None:
-    """Return a robot as it is when it has done all that it holds."""
+    """Return the predicted state of a robot after it completes all its held tasks."""
     if worker is None:
         return None
     for mine in sorted(held, key=lambda each: each.record.award):
@@ -58,19 +58,19 @@ def worker_to_come(worker: Worker | None, held: Iterable[HeldTask], now_ns: int)
             worker.payload_kg,
             worker.capabilities,
             max(0.0, worker.range_m - way_m),
-            # By whole seconds, so that bids are not made anew in each tick.
+            # Round up to whole seconds so that bids are not recomputed on every tick.
             min(NUMBER_MAX, float(math.ceil(left_s))),
         )
     return worker
 
 
 def needs_s(worker: Worker, record: TaskRecord) -> float:
-    """Return how long a robot needs for a task, way and work, from where it is."""
+    """Return a robot's travel plus work time for a task, from its current position."""
     return way_s(worker, record) + record.task.work / worker.rate
 
 
 def way_s(worker: Worker, record: TaskRecord) -> float:
-    """Return how long a robot is on its way to a task from where it is."""
+    """Return a robot's travel time to a task from its current position."""
     way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(record))
     return way_m / worker.speed_mps
 

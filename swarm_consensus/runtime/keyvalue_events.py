@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for the key-value store."""
+"""Runtime inputs and outputs of the key-value store."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class KeyValueRequest(FeatureInput):
-    """Somebody at this robot wants something done to the key-value store."""
+    """Local request for an operation on the key-value store."""
 
     key: int
     operation: Operation
@@ -20,7 +20,7 @@ class KeyValueRequest(FeatureInput):
 
 @value
 class TransactionRequest(FeatureInput):
-    """Somebody at this robot wants several keys changed at once; a KeyValueResponse follows."""
+    """Local request to change several keys atomically; answered by a KeyValueResponse."""
 
     key: int
     operation: Transaction
@@ -31,9 +31,9 @@ class TransactionRequest(FeatureInput):
 @value
 class RangeRequest(FeatureInput):
     """
-    Somebody at this robot reads the keys k with `first` <= k < `last`.
+    Local request to read the keys k with `first` <= k < `last`.
 
-    :param last: '': no end.
+    :param last: exclusive upper bound; '' for no bound.
     """
 
     key: int
@@ -47,10 +47,10 @@ class RangeRequest(FeatureInput):
 @value
 class WatchRequest(FeatureInput):
     """
-    Somebody at this robot watches the keys k with `first` <= k < `last`.
+    Local request to watch the keys k with `first` <= k < `last`.
 
-    :param last: '': no end.
-    :param from_index: log index from which on changes are told; 0: from now on.
+    :param last: exclusive upper bound; '' for no bound.
+    :param from_index: first log index whose changes are reported; 0 starts from now.
     """
 
     key: int
@@ -61,7 +61,7 @@ class WatchRequest(FeatureInput):
 
 @value
 class WatchAck(FeatureInput):
-    """Somebody has taken this many more of the events of a watch, and has room for as many."""
+    """Acknowledgement of `count` watch events, which frees capacity for as many more."""
 
     key: int
     count: int
@@ -69,7 +69,7 @@ class WatchAck(FeatureInput):
 
 @value
 class WatchCancelled(FeatureInput):
-    """The one that watched no longer does; nothing follows."""
+    """Cancellation of a watch; it has no response."""
 
     key: int
 
@@ -82,10 +82,11 @@ KeyValueInput = (
 @value
 class KeyValueResponse(FeatureOutput):
     """
-    The outcome of a KeyValueRequest; always follows.
+    Response to a KeyValueRequest; always sent.
 
-    :param status: DECIDED where it was done.
-    :param result: what the store answered, where it was asked; REFUSED says how the key stands.
+    :param status: DECIDED if the operation succeeded.
+    :param result: the store's result, if the request reached it; with REFUSED it gives the key's
+        current state.
     """
 
     key: int
@@ -97,10 +98,10 @@ class KeyValueResponse(FeatureOutput):
 @value
 class RangeResponse(FeatureOutput):
     """
-    The outcome of a RangeRequest; always follows.
+    Response to a RangeRequest; always sent.
 
-    :param applied_index: log index at which the items stood so; a watch goes on behind it.
-    :param more: there are more keys in the range, behind the last of these.
+    :param applied_index: log index at which the items were read; a watch can resume after it.
+    :param more: whether the range has more keys after the last item.
     """
 
     key: int
@@ -113,7 +114,7 @@ class RangeResponse(FeatureOutput):
 
 @value
 class WatchBegun(FeatureOutput):
-    """A watch is in force; its events follow."""
+    """Confirmation that a watch is active; its events follow."""
 
     key: int
     from_index: int
@@ -121,7 +122,7 @@ class WatchBegun(FeatureOutput):
 
 @value
 class WatchNotification(FeatureOutput):
-    """Changes that a watch asked for, in log order, each once; WatchAck is to follow."""
+    """Watched changes, in log order and each once; must be acknowledged with WatchAck."""
 
     key: int
     events: tuple[Event, ...]

@@ -1,4 +1,4 @@
-"""Where this robot's users are served from the key-value store: changes, ranges and watches."""
+"""Serves local key-value requests: changes, range reads and watches."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ from swarm_consensus.runtime.proposals import (
     OperationKind,
 )
 
-# Most that one answer to a range holds; the reader goes on behind the last key.
+# Limits of one range response; the reader continues after the last key.
 RANGE_COUNT_MAX = 10_000
 RANGE_VALUE_BYTES_MAX = 1_000_000
 
@@ -59,7 +59,7 @@ REASONS = {
 
 @dataclass(slots=True)
 class _Range:
-    """A linearizable range that waits; `index` is what must be applied first, once known."""
+    """A pending linearizable range read; `index`, once known, must be applied first."""
 
     request: RangeRequest
     deadline_ns: int
@@ -72,7 +72,7 @@ KEY_VALUE = OperationKind(
     Result,
     ResultStatus.DONE,
     REASONS,
-    # By far the most.
+    # This is by far the most frequent operation.
     applied_as_made=True,
 )
 
@@ -93,7 +93,7 @@ TRANSACTION = OperationKind(
 
 
 class KeyValueRequests(Feature):
-    """The requests of one robot's users to its key-value store."""
+    """Runtime feature that handles local requests to the key-value store."""
 
     requests = get_args(KeyValueInput)
 
@@ -108,14 +108,14 @@ class KeyValueRequests(Feature):
         self._ranges: dict[str, _Range] = {}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while somebody waits for a range; watches need no ticks."""
+        """Return 1 while a range read is pending; watches need no ticks."""
         return 1 if self._ranges else NEVER
 
-    # -- asking -----------------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def handle(self, request: KeyValueInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request in, or answer it at once."""
-        # By far the most.
+        """Accept a request, or respond to it immediately."""
+        # This is by far the most frequent operation.
         if isinstance(request, KeyValueRequest):
             reason = self._key_refusal(request.operation, own=request.key < 0)
             self._proposals.request(KEY_VALUE, request, now_ns, outputs, reason)
@@ -134,7 +134,7 @@ class KeyValueRequests(Feature):
             self._watches.cancel(request.key)
 
     def _key_refusal(self, operation: Operation | KeyOperation, own: bool = False) -> str:
-        """Return why users may not do this to a key; `own`: the package itself does it."""
+        """Return why an operation is refused, or ''; `own` marks internal operations."""
         if isinstance(operation, Put) and len(operation.value) > self._config.value_bytes_max:
             return (
                 f'the value has {len(operation.value)} bytes, value_bytes_max allows '
@@ -184,27 +184,27 @@ class KeyValueRequests(Feature):
     def _ticks(self, duration_ns: int) -> int:
         return max(1, duration_ns // self._config.tick_ns)
 
-    # -- the way back from the log ----------------------------------------------------------------
+    # -- results from the log ----------------------------------------------------------------------
 
     def needs_time(self) -> bool:
         """Return whether there are leases."""
         return len(self._state.keyvalue.leases) > 0
 
     def read_confirmed(self, request_id: str, index: int) -> None:
-        """Note that a range may be answered once `index` is applied."""
+        """Record that a range read may be answered once `index` is applied."""
         if request_id in self._ranges:
             self._ranges[request_id].index = index
 
     def read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
-        """Answer a range that could not be confirmed."""
+        """Fail a range read that could not be confirmed."""
         waiting = self._ranges.pop(request_id, None)
         if waiting is not None:
             outputs.append(RangeResponse(waiting.request.key, status, reason, 0))
 
     def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
-        """Answer the ranges for which enough is applied now, and tell the watches."""
+        """Answer the range reads whose index is now applied, and notify the watches."""
         if changed:
             outputs.extend(
                 self._watches.happened(
@@ -224,11 +224,11 @@ class KeyValueRequests(Feature):
             self._tell(outputs)
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the watches that a snapshot jumped over."""
+        """Close the watches whose events were skipped by a snapshot."""
         outputs.extend(self._watches.jumped(self._state.index))
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the ranges whose deadline has passed; the log ends changes itself."""
+        """Expire overdue range reads; the log itself expires changes."""
         if not self._ranges:
             return
         late = [key for key, waiting in self._ranges.items() if waiting.deadline_ns <= now_ns]

@@ -1,4 +1,4 @@
-"""What robots say to each other so that another one leads."""
+"""Peer messages for leadership transfer."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from swarm_consensus.protocols.values import value
 @value
 class HandoverRequest:
     """
-    Somebody wishes that the leader hands over.
+    Request that the leader transfer leadership.
 
-    :param target: robot that is to lead; '' for the one that is most fit.
+    :param target: the new leader; '' selects the most suitable robot.
     """
 
     origin: str
@@ -19,17 +19,17 @@ class HandoverRequest:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Robot that sent this message."""
         return self.origin
 
 
 @value
 class HandoverReply:
     """
-    What became of a wish.
+    Result of a HandoverRequest.
 
-    :param done: the target leads.
-    :param reason: why it does not; '' where it does.
+    :param done: whether the target is now the leader.
+    :param reason: why the transfer failed; '' on success.
     """
 
     leader: str
@@ -39,5 +39,5 @@ class HandoverReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Robot that sent this message."""
         return self.leader

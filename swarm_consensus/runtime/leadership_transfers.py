@@ -1,9 +1,10 @@
 """
-Requests to hand leadership over, from the robot where they are asked to the leader and back.
+Forwards leadership transfer requests to the leader and returns the results.
 
-Only the leader can do it, and which robot leads may change on the way. So the robot that was asked
-sends the wish to whoever leads, again and again, until an answer comes or the deadline does. To ask
-twice does no harm: a leader that hands over already, or leads as it is wished, says so.
+Only the leader can transfer leadership, and the leader may change meanwhile. The requesting robot
+therefore resends the request to the current leader until it gets a reply or the deadline passes.
+Duplicates are harmless: a leader that is already transferring, or is already the target, replies
+accordingly.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverR
 from swarm_consensus.runtime.membership_events import TransferRequest, TransferResponse
 from swarm_consensus.transport.guard import Receipt
 
-# Wishes of this robot's users, and of other robots, that may be open at once.
+# Maximum number of pending transfer requests, both local and from peers.
 WISHES_MAX = 64
 
 _REASONS = {
@@ -39,7 +40,7 @@ class _Wish:
 
 
 class LeadershipTransfers(Feature):
-    """The wishes of one robot's users that another robot leads."""
+    """Runtime feature that handles leadership transfer requests."""
 
     requests = (TransferRequest,)
     messages = (HandoverRequest, HandoverReply)
@@ -52,15 +53,15 @@ class LeadershipTransfers(Feature):
         self._send = core.sender.offer
         self._dropped = core.deciding.dropped
         self._wishes: dict[str, _Wish] = {}
-        # At the leader: (origin, request id) of those that wait, by the target that they named.
+        # On the leader: the target of each pending request, by (origin, request id).
         self._served: dict[tuple[str, str], str] = {}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while anybody waits."""
+        """Return 1 while a request is pending."""
         return 1 if self._wishes else NEVER
 
     def handle(self, request: TransferRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Take in a wish of this robot's user."""
+        """Accept a local transfer request."""
         reason = ''
         if request.timeout_ns <= 0:
             reason = 'the timeout must be greater than 0 s'
@@ -80,7 +81,7 @@ class LeadershipTransfers(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take in a wish of another robot, or what became of one of ours."""
+        """Process a peer's transfer request, or the reply to one of ours."""
         if message.sender != receipt.sender:
             self._dropped['FORGED'] += 1
         elif isinstance(message, HandoverRequest):
@@ -89,7 +90,7 @@ class LeadershipTransfers(Feature):
             self.replied(message, outputs)
 
     def forward(self, now_ns: int, outputs: list[Output]) -> None:
-        """Send what must be sent, and end what is overdue."""
+        """Send or resend pending requests, and expire overdue ones."""
         if not self._wishes:
             return
         leader = self._raft.leader
@@ -101,7 +102,7 @@ class LeadershipTransfers(Feature):
                     status, reason = Status.NO_QUORUM, 'no leader with a quorum was found in time'
                 outputs.append(TransferResponse(wish.request.key, status, reason, leader))
             elif leader and self._is_fulfilled(wish, leader):
-                # The new leader is heard before the answer of the old one.
+                # The new leader is known before the old leader's reply has arrived.
                 del self._wishes[request_id]
                 outputs.append(TransferResponse(wish.request.key, Status.DECIDED, '', leader))
             elif leader and (leader != wish.sent_to or now_ns - wish.sent_ns >= self._retry_ns):
@@ -112,7 +113,7 @@ class LeadershipTransfers(Feature):
     def _is_fulfilled(wish: _Wish, leader: str) -> bool:
         if wish.request.target:
             return leader == wish.request.target
-        # Anybody else: to pass the wish on would make the new leader hand over in its turn.
+        # Any other leader will do; forwarding the request would make it hand over again.
         return wish.sent_to not in ('', leader)
 
     def _forward(self, leader: str, request: HandoverRequest) -> None:
@@ -122,7 +123,7 @@ class LeadershipTransfers(Feature):
             self._send(request, (leader,))
 
     def requested(self, request: HandoverRequest) -> None:
-        """Take in the wish of any robot; who leads no more leaves it to be sent again."""
+        """Process any robot's request; a non-leader ignores it, and the origin resends it."""
         if self._raft.leader != self._robot:
             return
         key = (request.origin, request.request_id)
@@ -132,9 +133,9 @@ class LeadershipTransfers(Feature):
         self._raft.transfer(request.target)
 
     def ended(self, result: TransferResult, outputs: list[Output]) -> None:
-        """Tell those who waited for this transfer."""
+        """Reply to the requests that waited for this transfer."""
         if result.end is TransferEnd.NOT_LEADER:
-            # Leadership was lost in the same moment: the wish goes to whoever leads then.
+            # Leadership was just lost; the origins resend their requests to the next leader.
             self._served.clear()
             return
         done = result.end is TransferEnd.DONE
@@ -149,16 +150,16 @@ class LeadershipTransfers(Feature):
                     self._send(reply, (origin,))
 
     def replied(self, reply: HandoverReply, outputs: list[Output]) -> None:
-        """Answer whoever waits for this wish."""
+        """Respond to the local caller that waits for this reply."""
         wish = self._wishes.get(reply.request_id)
         if wish is None:
             return
         leader = self._raft.leader
         if reply.done:
-            # The answer of the old leader may come before the new one is heard.
+            # The old leader's reply may arrive before the new leader is known.
             leader = wish.request.target or leader
             if not wish.request.target and leader in ('', wish.sent_to):
-                return  # forward() ends it when it is known who leads
+                return  # forward() completes the request once the leader is known
         del self._wishes[reply.request_id]
         status = Status.DECIDED if reply.done else Status.REFUSED
         outputs.append(TransferResponse(wish.request.key, status, reply.reason, leader))

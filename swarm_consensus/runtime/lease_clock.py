@@ -1,4 +1,4 @@
-"""How the leader measures the time that leases live by (protocols/keyvalue/leases.py)."""
+"""The leader's measurement of lease time (protocols/keyvalue/leases.py)."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from swarm_consensus.runtime.config import MILLISECOND
 
 class LeaseClock:
     """
-    The clock of one robot; it runs only while the robot leads and there are leases.
+    Lease clock of one robot; runs only while the robot is leader and leases exist.
 
-    It measures from when this robot saw the last move of time applied, which was after the
-    stretch that was counted by it. Where the robot proposed that move itself, in the term in
-    which it still leads, it measures on from where that stretch ended.
+    It measures from when this robot applied the last time advance, which is later than the interval
+    that the advance covered. If this robot proposed that advance in its current term as leader, it
+    continues from the end of that interval instead.
 
-    :param period_ns: distance of two moves of time.
-    :ivar _term: term in which it measures; 0: it does not.
-    :ivar _previous: log index of the move of time that it measures from.
-    :ivar _under_way: request id of the move that was proposed and has not ended; '': none.
-    :ivar _counted_to_ns: end of the stretch that one counts.
+    :param period_ns: interval between time advances.
+    :ivar _term: term in which the clock runs; 0 if it is stopped.
+    :ivar _previous: log index of the time advance from which it measures.
+    :ivar _under_way: request id of the in-flight time advance; '' if there is none.
+    :ivar _counted_to_ns: end of the interval that the in-flight advance covers.
     """
 
     def __init__(self, period_ns: int) -> None:
@@ -31,18 +31,18 @@ class LeaseClock:
 
     @property
     def due_ns(self) -> int | None:
-        """Return when time is to be moved next; None: not before something else happens."""
+        """Return when the next time advance is due, or None if none is scheduled."""
         if not self._term or self._under_way:
             return None
         return self._since_ns + self._period_ns
 
     def poll(self, now_ns: int, term: int, leases: bool, previous: int) -> int:
         """
-        Return by how many milliseconds to move time now; 0: not now.
+        Return the milliseconds by which to advance time now; 0 if no advance is due.
 
-        :param term: term in which this robot leads; 0: it does not.
-        :param leases: whether there are any.
-        :param previous: log index of the last move of time that was applied.
+        :param term: term in which this robot is leader; 0 if it is not the leader.
+        :param leases: whether any leases exist.
+        :param previous: log index of the last applied time advance.
         """
         if not term or not leases:
             self._term = 0
@@ -56,19 +56,19 @@ class LeaseClock:
         return min((now_ns - self._since_ns) // MILLISECOND, ELAPSED_MS_MAX)
 
     def proposed(self, request_id: str, now_ns: int, elapsed_ms: int) -> None:
-        """Note that what `poll` returned is on its way into the log."""
+        """Record that the advance returned by `poll` was proposed."""
         self._under_way = request_id
         whole = elapsed_ms < ELAPSED_MS_MAX
         self._counted_to_ns = self._since_ns + elapsed_ms * MILLISECOND if whole else now_ns
 
     def applied(self, request_id: str, index: int, term: int) -> None:
-        """Note that a move of time was applied, by an entry of this index and term."""
+        """Record that a time advance was applied at the given index and term."""
         if request_id == self._under_way and term == self._term:
             self._previous = index
             self._since_ns = self._counted_to_ns
             self._under_way = ''
 
     def ended(self, request_id: str) -> None:
-        """Note that a proposal has ended: what it did not count is measured on."""
+        """Record that a proposal has finished; uncommitted time carries over."""
         if request_id == self._under_way:
             self._under_way = ''

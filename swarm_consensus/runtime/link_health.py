@@ -8,12 +8,12 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output, PeerLink, RadioStatus
 
-# Least time for which a problem must last, and age at which a figure is out of date.
+# Minimum duration of a reported problem, and the age at which a measurement is stale.
 PATIENCE_NS = 5 * SECOND
 
 
 class LinkHealth:
-    """Judges the links on which this robot expects regular traffic."""
+    """Monitors the links on which this robot expects regular traffic."""
 
     def __init__(self, core: Core) -> None:
         self._config = core.config
@@ -23,12 +23,12 @@ class LinkHealth:
         self._sender = core.sender
         self._patience_ns = max(PATIENCE_NS, 2 * core.config.peer_timeout_ns)
         self._since_ns: dict[str, int] = {}
-        # Of robots that are behind, this one included: (applied index, since when).
+        # (applied index, since when) for each lagging robot, including this one.
         self._behind: dict[str, tuple[int, int]] = {}
         self._warned: set[str] = set()
 
     def status(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> RadioStatus:
-        """Return the status, and log the problems that are new."""
+        """Return the status and log any new problems."""
         own, radio = self._config.robot, self._sender.radio
         regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.followers}
         regular = regular.intersection(alive) - {own} if self._peers.direct else set()
@@ -77,7 +77,7 @@ class LinkHealth:
         )
 
     def _stall(self, robot: str, applied: int, lag: int, now_ns: int) -> str:
-        """Return a warning if a member of the log has stayed behind at one index; else ''."""
+        """Return a warning if a lagging log member is stuck at one index, otherwise ''."""
         before = self._behind.pop(robot, None)
         if lag <= 0 or robot not in self._raft.membership.robots:
             return ''

@@ -1,8 +1,8 @@
 """
-Who takes part in the log: the robots that swarm.yaml names, and guests that were let in.
+Log participants: the robots listed in swarm.yaml, plus admitted guests.
 
-With `membership: open` a robot that no file names joins as a guest. A change of the membership of
-the log makes it a member like any other, and can make it a guest again, while all robots run.
+With `membership: open`, an unlisted robot joins as a guest. A log membership change can promote it
+to a full member or demote it again, without restarting any robot.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest
 from swarm_consensus.runtime.model_messages import MODEL_MESSAGES
 
-# The format with which a robot that no file names may hold the log.
+# First format in which an unlisted robot may replicate the log.
 GUESTS_IN_LOG_FORMAT = 10
 
 _OF_RAFT = frozenset(MESSAGE_TYPES)
@@ -28,7 +28,7 @@ _OF_MEMBERS: frozenset[type[Any]] = frozenset(
 def members_command(
     config: RuntimeConfig, member: str, *, add: Collection[str] = (), remove: Collection[str] = ()
 ) -> str:
-    """Return what to type so that robots are let into the log, or let go; `member` answers it."""
+    """Return the shell command that asks `member` to add or remove log members."""
     command = f'swarm members --robot {member}'
     if config.members_commands and member in config.robots:
         command = config.members_commands[config.robots.index(member)]
@@ -39,7 +39,7 @@ def members_command(
 
 
 class LogMembers:
-    """The members of the log, as one robot knows them."""
+    """One robot's view of the log members."""
 
     def __init__(self, config: RuntimeConfig, raft: Raft) -> None:
         self._config = config
@@ -51,14 +51,14 @@ class LogMembers:
 
     @property
     def robots(self) -> frozenset[str]:
-        """Return all robots that take part, and those of swarm.yaml that are yet to be let in."""
+        """Return all log members, plus the robots in swarm.yaml that are not admitted yet."""
         if self._config.open_membership and self._raft.membership is not self._membership:
             self._membership = self._raft.membership
             self._robots = self._file.union(self._membership.robots)
         return self._robots
 
     def among(self, robots: tuple[str, ...]) -> tuple[str, ...]:
-        """Return those of some robots that take part."""
+        """Return the subset of `robots` that takes part in the log."""
         if not self._config.open_membership:
             return robots
         members = self.robots
@@ -66,12 +66,12 @@ class LogMembers:
 
     @property
     def guest(self) -> bool:
-        """Return whether this robot takes no part."""
+        """Return whether this robot is a guest that does not take part in the log."""
         return not self._is_named and self._config.robot not in self.robots
 
     @property
     def guest_reason(self) -> str:
-        """Return why this robot cannot serve what is decided in the log; '' where it can."""
+        """Return why this robot cannot serve log requests as a guest, or '' if it can."""
         if self._is_named or not self.guest:
             return ''
         config = self._config
@@ -83,11 +83,11 @@ class LogMembers:
 
     def hear(self, sender: str, message: object) -> bool:
         """
-        Return whether a message is taken in where the sender or this robot is not in swarm.yaml.
+        Return whether to accept a message if the sender or this robot is not in swarm.yaml.
 
-        A robot that lags behind does not know yet who was let in, and one that is let in learns it
-        by the first message of a leader. So the log itself says what it takes in; but robots that
-        have none never elect a leader together with a guest, as no log has let it in.
+        A lagging robot does not know yet who was admitted, and an admitted robot learns of it from
+        the leader's first message, so Raft filters its own messages. However, robots with an empty
+        log never elect a leader together with a guest, since no log has admitted it.
         """
         if type(message) in _OF_RAFT:
             if isinstance(message, VoteRequest) and not self._raft.last_index:

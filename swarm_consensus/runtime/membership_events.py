@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it about who leads, votes and is there."""
+"""Runtime inputs and outputs for leadership, voters and membership."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 @value
 class TransferRequest(FeatureInput):
     """
-    Somebody at this robot wishes that another robot leads.
+    Local request to transfer leadership.
 
-    :param target: which; '' for the one that is most fit.
+    :param target: the new leader; '' selects the most suitable robot.
     """
 
     key: int
@@ -23,7 +23,7 @@ class TransferRequest(FeatureInput):
 
 @value
 class VoterChangeRequest(FeatureInput):
-    """Somebody at this robot wishes another membership; both lists are the whole of it."""
+    """Request to change the voters and learners; both lists are complete."""
 
     key: int
     voters: tuple[str, ...]
@@ -34,9 +34,9 @@ class VoterChangeRequest(FeatureInput):
 @value
 class TransferResponse(FeatureOutput):
     """
-    The outcome of a TransferRequest; always follows.
+    Response to a TransferRequest; always sent.
 
-    :param leader: who leads, as far as this robot knows; '' for nobody.
+    :param leader: the leader known to this robot; '' if there is none.
     """
 
     key: int
@@ -48,10 +48,10 @@ class TransferResponse(FeatureOutput):
 @value
 class VoterChangeResponse(FeatureOutput):
     """
-    The outcome of a VoterChangeRequest; always follows.
+    Response to a VoterChangeRequest; always sent.
 
-    :param voters: who votes, as far as this robot knows.
-    :param learners: who holds the log without a vote.
+    :param voters: the voters known to this robot.
+    :param learners: robots that replicate the log but do not vote.
     """
 
     key: int
@@ -64,10 +64,10 @@ class VoterChangeResponse(FeatureOutput):
 @value
 class MemberChanged(FeatureOutput):
     """
-    Something has happened to a robot, as seen from here (msg/MemberEvent.msg).
+    Membership event for a peer, as seen by this robot (msg/MemberEvent.msg).
 
-    :param incarnation: of the boot that it has happened to.
-    :param accuser: who did not reach it, where it is SUSPECTED or DIED.
+    :param incarnation: boot that the event refers to.
+    :param accuser: for SUSPECTED and DIED, the robot that failed to reach the peer.
     """
 
     news: News

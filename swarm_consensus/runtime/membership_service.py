@@ -1,9 +1,8 @@
 """
-The membership of one robot (protocols/gossip/swim) in its runtime.
+Runs the membership protocol (protocols/gossip/swim) in a robot's runtime.
 
-Whatever is heard of a robot is a sign of life of it. What was heard is looked at only when
-something of the membership is due, a few times a second, so a frame costs nothing here but where
-it is for the membership itself.
+Any frame from a robot counts as a heartbeat. Receive times are checked only when a membership timer
+is due, a few times per second, so only membership frames have a cost here.
 """
 
 from __future__ import annotations
@@ -23,9 +22,9 @@ from swarm_consensus.runtime.sender import Sender
 from swarm_consensus.transport.keys import Keys
 
 SWIM_TYPES = frozenset(MESSAGE_TYPES)
-# How often a robot that leaves says so: nobody can ask it again.
+# Number of times a leave message is sent, since peers cannot request it again.
 FAREWELLS = 3
-# Robots that one message asks at once, where several have fallen silent.
+# Maximum number of silent robots probed by one message.
 TARGETS = 8
 GOSSIP_NS = SECOND // 10
 RECONNECT_NS = 5 * SECOND
@@ -43,9 +42,9 @@ def swim_config(
     config: RuntimeConfig, incarnation: int, admitted: frozenset[str] | None
 ) -> SwimConfig:
     """
-    Return the settings of the membership.
+    Return the membership configuration.
 
-    :param admitted: robots that may be members; None: whoever says that it is there.
+    :param admitted: robots allowed to be members; None admits any robot.
     """
 
     def ticks(duration_ns: int) -> int:
@@ -58,10 +57,10 @@ def swim_config(
         named=config.robots,
         admitted=admitted,
         ticks_per_second=ticks(SECOND),
-        # Where ticks are long, a round still has room for both waits.
+        # Even with long ticks, a round must fit both timeouts.
         probe_ticks=max(ticks(config.probe_period_ns), 2 * timeout_ticks + 1),
         probe_timeout_ticks=timeout_ticks,
-        # So a robot that falls silent is suspected when its silence is over.
+        # This makes a silent robot a suspect by the time its peer timeout expires.
         fresh_ticks=ticks(config.peer_timeout_ns // 2),
         targets_max=TARGETS,
         suspicion_multiplier=config.suspicion_multiplier,
@@ -76,11 +75,11 @@ def swim_config(
 
 class MembershipService:
     """
-    The membership of one robot.
+    Membership service of one robot.
 
-    :param members: what is heard here.
-    :param keys: of this robot; None: the swarm has none, and knows its guests by nothing.
-    :param forget: called with a robot of which nothing is to be kept any more.
+    :param members: tracker of the frames received from peers.
+    :param keys: this robot's keys; None if the swarm has no keys and cannot authenticate guests.
+    :param forget: called with a robot whose state must be discarded.
     """
 
     def __init__(
@@ -107,11 +106,11 @@ class MembershipService:
 
     @property
     def members(self) -> tuple[MemberView, ...]:
-        """Return what is known of all other robots, by name."""
+        """Return the state of all other robots, sorted by name."""
         return self._swim.members()
 
     def incarnation(self, robot: str) -> int:
-        """Return the newest boot that anybody knows of a robot; 0: none."""
+        """Return a robot's newest known incarnation, or 0 if it is unknown."""
         return next((each.incarnation for each in self.members if each.robot == robot), 0)
 
     @property
@@ -121,25 +120,25 @@ class MembershipService:
 
     @property
     def health(self) -> int:
-        """Return how ill this robot is; 0: well."""
+        """Return this robot's local health score; 0 is healthy."""
         return self._swim.health
 
     @property
     def dropped(self) -> dict[str, int]:
-        """Return what was not taken in, by the reason."""
+        """Return the number of dropped messages by reason."""
         return self._swim.dropped
 
     @property
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due."""
+        """Return the number of ticks, at least 1, until the next timer is due."""
         return max(1, self._due - self._elapsed)
 
     def pass_time(self, ticks: int, planned: int) -> None:
         """
-        Count ticks that have passed.
+        Count elapsed ticks.
 
-        :param planned: for how many this robot meant to sleep. Where it was far more, it stalled:
-            answers may lie unread, so what was to come in this time gets as much time again.
+        :param planned: ticks that this robot intended to sleep. If far more elapsed, it stalled and
+            replies may be unread, so the stall does not count against timeouts.
         """
         if ticks > planned + self._stall_ticks:
             self._swim.stalled()
@@ -147,18 +146,18 @@ class MembershipService:
             self._elapsed += ticks
 
     def heard(self, robot: str, incarnation: int, now_ns: int) -> None:
-        """Take note at once that a robot was heard that was not there, or of a later boot."""
+        """Immediately record a frame from a previously absent robot or a newer boot."""
         self._catch_up(now_ns)
         self._swim.heard(robot, incarnation)
 
     def receive(self, sender: str, incarnation: int, message: Message, now_ns: int) -> None:
-        """Take in a message of the membership."""
+        """Process a membership message."""
         if sender not in self._members.deaf:
             self._catch_up(now_ns)
             self._swim.receive(sender, incarnation, message)
 
     def carry_out(self, sender: Sender, now_ns: int, outputs: list[Output]) -> None:
-        """Do what is due, and send and tell what comes of it."""
+        """Run the due timers, then send the resulting messages and emit the events."""
         overlay = sender.overlay
         watched = overlay.ring if overlay.audience else ()
         direct, voters = self._members.direct, sender.links.voters
@@ -188,7 +187,7 @@ class MembershipService:
             self._members.left = frozenset(r for r, s in states.items() if s is State.LEFT)
 
     def leave(self, sender: Sender) -> None:
-        """Say farewell."""
+        """Announce that this robot is leaving."""
         self._swim.leave()
         effects = self._swim.take_effects()
         for _ in range(FAREWELLS):
@@ -197,7 +196,7 @@ class MembershipService:
             sender.send()
 
     def _catch_up(self, now_ns: int) -> None:
-        """Let the time pass that was counted; who was heard in it is not to be asked."""
+        """Apply the counted ticks; robots heard from meanwhile need no probe."""
         if self._elapsed >= self._due:
             self._note_heard(now_ns)
         if self._elapsed:
@@ -207,7 +206,7 @@ class MembershipService:
 
     def _note_heard(self, now_ns: int) -> None:
         since_ns, self._heard_until_ns = self._heard_until_ns, now_ns
-        # The time that is counted has not passed there yet, so it was as much less ago.
+        # The protocol's clock is still `_elapsed` ticks behind, so reduce the age accordingly.
         self._swim.heard_all(
             (robot, incarnation, (now_ns - at_ns) // self._tick_ns - self._elapsed)
             for robot, incarnation, at_ns in self._members.heard_since(since_ns)

@@ -1,7 +1,7 @@
 """
-What other robots say: each message goes to the part of this robot that it is for.
+Dispatches each peer message to the component that handles it.
 
-Nothing is done about it here, and nobody is answered, but a robot that bears this one's name.
+The dispatcher does not act on messages itself, and replies only to a robot with a duplicate name.
 """
 
 from __future__ import annotations
@@ -37,18 +37,19 @@ from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameHead
 from swarm_consensus.transport.guard import NAME_CHARACTERS_MAX, Contact, Guard, Receipt, Verdict
 
 _NAMED_ONLY = NAMED_ONLY | {Presence}
-# An Enum is slow to give its members, and each frame passes here.
+# Enum member lookup is slow, and this code runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _REBOOTED = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.REBOOTED
 _SAME = Contact.SAME
-# Takes in (what the guard says of the frame, the message, the time in ns, the outputs).
+# Arguments: the guard's receipt for the frame, the message, the time in ns, the outputs.
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
 
 
 class MessageDispatcher:
     """
-    The way in of one robot.
+    Entry point for a robot's incoming frames.
 
-    :ivar name_taken: this robot has found that another one bears its name, and gives way.
+    :ivar name_taken: whether this robot has detected another robot with its name and is
+        withdrawing.
     """
 
     def __init__(
@@ -91,7 +92,7 @@ class MessageDispatcher:
             Reachability: self._on_reachability,
             Unknown: self._on_unknown,
         }
-        # While the disk of this robot is full none of these is taken in.
+        # These message types are dropped while this robot's disk is full.
         self._with_disk: dict[type[Any], Handler] = {
             **dict.fromkeys(MESSAGE_TYPES, self._on_raft),
             Presence: self._on_presence,
@@ -101,7 +102,7 @@ class MessageDispatcher:
             handlers.update(dict.fromkeys(feature.messages, feature.receive))
 
     def frame(self, frame: FrameArrived, now_ns: int, outputs: list[Output]) -> bool:
-        """Take in a frame that was heard; returns whether anything may follow from it."""
+        """Process a received frame and return whether it may require further work."""
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
         if receipt.verdict is not _ACCEPTED:
             return self._not_accepted(frame, receipt, now_ns, outputs)
@@ -145,7 +146,7 @@ class MessageDispatcher:
     def _assemble(
         self, header: FrameHeader, receipt: Receipt[object], now_ns: int
     ) -> list[Receipt[object]]:
-        """Pass a direct frame to its link; returns the batches that its pieces complete."""
+        """Pass a direct frame to its link and return the batches that it completes."""
         links = self._sender.links
         try:
             wholes = links.receive(header.sender, header.traffic_class, receipt.messages, now_ns)
@@ -157,7 +158,7 @@ class MessageDispatcher:
     def _not_accepted(
         self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> bool:
-        """Learn what a frame tells whose messages do not count; returns as `frame` does."""
+        """Handle a frame whose messages were rejected; the result is as for `frame`."""
         header = frame.header
         if receipt.verdict is _NOT_FOR_US:
             is_probe = header.to == header.sender
@@ -177,16 +178,17 @@ class MessageDispatcher:
     def count(
         self, item: FrameUnreadable | FramesOutOfReach, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Count frames that cannot be taken in."""
+        """Count frames that cannot be processed."""
         if isinstance(item, FrameUnreadable):
             self._guard.unreadable(item.size)
         else:
             self._guard.counters.out_of_reach += item.count
 
     def _stranger(self, robot: str, now_ns: int) -> None:
-        """Tell a robot that nobody here listens to it."""
+        """Notify an unlisted robot that this robot ignores it."""
         if len(robot) > NAME_CHARACTERS_MAX:
-            # No robot has such a name, and no message can hold it. The guard has counted the frame.
+            # The name is invalid and too long for a message. The guard has already counted the
+            # frame.
             return
         self._admission.stranger(robot)
         if self._members.probing or not self._formats.allows(FORMATS[NotNamed]):
@@ -196,14 +198,14 @@ class MessageDispatcher:
             self._sender.offer(message, (robot,))
 
     def _remind(self, frame: FrameArrived) -> None:
-        """Tell a robot that listens for its name how far it had been."""
+        """Send a robot that is probing its name what we remember of its earlier state."""
         robot, nonce = frame.header.sender, frame.header.nonce
         if self._members.probing or robot not in self._log_members.robots:
             return
         promise, audience = self._raft.promise_of(robot), self._sender.overlay.audience
         if audience and robot not in audience and not promise.term:
             if self._config.robot not in self._raft.membership.voters:
-                # The voters and its neighbours know as much.
+                # The voters and the robot's neighbours have the same information.
                 return
         incarnation = max(self._members.silence(robot, 0)[1], self._swim.incarnation(robot))
         for message in remembered(robot, nonce, incarnation, promise):
@@ -224,18 +226,18 @@ class MessageDispatcher:
             return
         handler = self._handlers.get(kind)
         if handler is None and not self._work.held:
-            # None: it was for the link, or this robot lacks the feature.
+            # No handler: the message was for the link layer, or this robot lacks the feature.
             handler = self._with_disk.get(kind)
         if handler is not None:
             handler(receipt, message, now_ns, outputs)
 
     def _bars(self, receipt: Receipt[object], message: object) -> bool:
-        """Return whether one of the two robots is a guest and has no part in this."""
+        """Return whether to drop the message because the sender or this robot is a guest."""
         if {receipt.sender, self._config.robot} <= self._named:
             return False
         return not self._log_members.hear(receipt.sender, message)
 
-    # -- to whom it is ----------------------------------------------------------------------------
+    # -- handlers ----------------------------------------------------------------------------------
 
     def _on_swim(
         self, receipt: Receipt[object], message: Any, now_ns: int, _: list[Output]
@@ -276,19 +278,19 @@ class MessageDispatcher:
             self._raft.receive(message)
 
     def _forged(self, receipt: Receipt[object], message: Any) -> bool:
-        """Return whether a message says that another robot has sent it; counts where it does."""
+        """Return whether a message claims a different sender, and count it if so."""
         forged: bool = message.sender != receipt.sender
         if forged:
             self._deciding.dropped['FORGED'] += 1
         return forged
 
-    # -- who bears the name of this robot ----------------------------------------------------------
+    # -- duplicate names ---------------------------------------------------------------------------
 
     def _impostor(
         self, frame: FrameArrived, receipt: Receipt[object], now_ns: int, outputs: list[Output]
     ) -> None:
         if not receipt.claims:
-            # Noise: only somebody who speaks our language can have been given our name.
+            # Noise: a real robot with our name would send decodable messages.
             return
         presence = next((m for m in receipt.claims if isinstance(m, Presence)), None)
         in_use = self._members.answer(frame.header, presence)

@@ -1,8 +1,8 @@
 """
-The activities that run at one robot: begun once the log says that it is this robot that runs them.
+Manages one robot's activities, which start once the log assigns them to it.
 
-They themselves are carried out elsewhere (`ActivityJob` out, `ActivityEnded` back). What is to be
-begun and what has ended is read from the state again and again: nothing hangs on one answer.
+The activities run elsewhere (`ActivityJob` out, `ActivityEnded` in). Starts and ends are repeatedly
+derived from the replicated state, so nothing depends on a single response.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ from swarm_consensus.runtime.mission_lease import MissionLease
 from swarm_consensus.runtime.mission_requests import MISSIONS
 
 RETRY_NS = SECOND // 5
-# Signs of life go into the log at most so often; more often only where they are to be.
+# Minimum interval between heartbeats in the log, unless the activity requires a shorter one.
 BEAT_NS = SECOND
 BEATS_A_HEARTBEAT = 3
 
@@ -63,16 +63,16 @@ BEATS_A_HEARTBEAT = 3
 @dataclass(slots=True)
 class _Running:
     """
-    An attempt that runs here.
+    An attempt running on this robot.
 
-    :ivar end: how it ended; None: it has not.
-    :ivar beat: the newest sign of life that is to be told.
-    :ivar beat_ns: when the next one may be told.
-    :ivar told: it was asked to end.
-    :ivar under_way: something about it is on its way into the log.
-    :ivar retry_ns: when to say again how it ended.
-    :ivar suspended: it has not ended, and no job runs for it now.
-    :ivar interrupted_by: the stop for which its job was asked to end.
+    :ivar end: the outcome; None until the attempt has ended.
+    :ivar beat: latest heartbeat waiting to be proposed.
+    :ivar beat_ns: earliest time to propose the next heartbeat.
+    :ivar told: whether the job was asked to stop.
+    :ivar under_way: whether a proposal for the attempt is in flight.
+    :ivar retry_ns: when to retry proposing the outcome.
+    :ivar suspended: whether the attempt is unfinished but has no running job.
+    :ivar interrupted_by: the fleet stop that interrupted the job.
     """
 
     key: ActivityKey
@@ -91,7 +91,7 @@ class ActivityHost:
     """
     The activities of one robot.
 
-    A stop interrupts an attempt without ending it in the log, so it uses up no retries.
+    A stop interrupts an attempt without ending it in the log, so it does not use up a retry.
     """
 
     def __init__(self, core: Core, lease: MissionLease) -> None:
@@ -104,12 +104,13 @@ class ActivityHost:
         self._harmless = core.config.harmless_activities
         self._interlock = core.interlock
         self._running: dict[ActivityKey, _Running] = {}
-        # Attempts that this robot wants to begin, and when it tries again; 0: it is under way.
+        # Attempts that this robot wants to start, with their retry time; 0 while the proposal is in
+        # flight.
         self._starting: dict[ActivityKey, int] = {}
 
     @property
     def room(self) -> int:
-        """Return how many more may be begun."""
+        """Return how many more activities may be started."""
         return self._parallel_max - self._active - len(self._starting)
 
     @property
@@ -118,11 +119,11 @@ class ActivityHost:
 
     @property
     def any(self) -> bool:
-        """Whether something runs here, or is to be begun."""
+        """Whether any activity is running or starting on this robot."""
         return bool(self._running or self._starting)
 
     def wanted(self, row: MissionRow) -> bool:
-        """Return whether there is something to be begun that this robot may do."""
+        """Return whether the mission has a ready activity that this robot may run."""
         return any(
             activity.state is ActivityState.READY
             and may_run(row, activity, self._robot)
@@ -132,7 +133,7 @@ class ActivityHost:
 
     @property
     def waits(self) -> bool:
-        """Whether something has to be tried again when a time has passed."""
+        """Whether a timed retry is pending."""
         if self._starting:
             return True
         return bool(self._running) and any(
@@ -141,17 +142,17 @@ class ActivityHost:
         )
 
     def has(self, name: str) -> bool:
-        """Return whether this robot has an activity."""
+        """Return whether an activity is registered on this robot."""
         return self._registry.activity(name) is not None
 
     # -- stops ------------------------------------------------------------------------------------
 
     def may_start(self, name: str, now_ns: int) -> bool:
-        """Return whether no stop keeps an activity from starting."""
+        """Return whether the stop state allows an activity to start."""
         return name in self._harmless or self._interlock.may_start(now_ns)
 
     def moving(self) -> list[_Running]:
-        """Return the attempts whose jobs run and are not harmless."""
+        """Return the running attempts that are not harmless."""
         return [
             each
             for each in self._running.values()
@@ -159,7 +160,7 @@ class ActivityHost:
         ]
 
     def stop_changed(self, outputs: list[Output]) -> None:
-        """Interrupt the jobs when a stop begins. This needs neither the log nor the disk."""
+        """Interrupt the jobs when a stop starts. This needs neither the log nor the disk."""
         stopped = self._interlock.stopped
         if self._registry.activities:
             outputs.append(StoppedNotification(stopped))
@@ -168,10 +169,10 @@ class ActivityHost:
                 running.interrupted_by = stopped
                 self._stop(running, stopped, outputs)
 
-    # -- what the carrying out says ---------------------------------------------------------------
+    # -- reports from the jobs ---------------------------------------------------------------------
 
     def ended(self, told: ActivityEnded) -> None:
-        """Note how an attempt ended."""
+        """Record the outcome of an attempt."""
         running = self._running.get(told.attempt)
         if running is None or running.end is not None:
             return
@@ -195,18 +196,18 @@ class ActivityHost:
         )
 
     def beat(self, told: ActivityHeartbeat) -> None:
-        """Note a sign of life."""
+        """Record a heartbeat."""
         running = self._running.get(told.attempt)
         if running is not None and running.end is None:
             running.beat = told.details[:PAYLOAD_BYTES_MAX]
 
-    # -- what the log says ------------------------------------------------------------------------
+    # -- changes in the log ------------------------------------------------------------------------
 
     def look(self, row: MissionRow, now_ns: int, turn_ns: int) -> bool:
         """
-        Begin what is ready for a mission; returns whether a stop holds something back.
+        Start a mission's ready activities; return whether a stop blocks any of them.
 
-        :param turn_ns: when it is this robot's turn with what any robot may do.
+        :param turn_ns: earliest time at which this robot may claim activities open to any robot.
         """
         lease = self._lease.lease
         if not lease or not self._lease.sure(now_ns):
@@ -231,7 +232,7 @@ class ActivityHost:
         self._starting[key] = 0
 
         def ended(_outcome: Outcome | None) -> None:
-            # Where it was begun the state says so next; until then its room is kept.
+            # A successful start will appear in the state; keep the slot reserved until then.
             if key in self._starting:
                 self._starting[key] = now_ns + RETRY_NS
 
@@ -239,14 +240,15 @@ class ActivityHost:
         self._proposals.propose(MISSIONS, start, ended)
 
     def reserve(self, keys: Sequence[ActivityKey]) -> None:
-        """Keep room for attempts whose begin goes along with the command that asks for them."""
+        """Reserve slots for attempts that are started by the command that schedules them."""
         self._starting.update(dict.fromkeys(keys, 0))
 
     def reserved(self, keys: Sequence[ActivityKey], done: bool, now_ns: int) -> None:
         """
-        Note that such a begin is in the log, or is not.
+        Record whether the start of reserved attempts was committed.
 
-        :param done: it is; unless it was in vain, the state says so next, and the room is taken.
+        :param done: whether it was committed. The slots then stay reserved until the state shows if
+            the start took effect.
         """
         for key in keys:
             if not done:
@@ -255,14 +257,14 @@ class ActivityHost:
                 self._starting[key] = now_ns + RETRY_NS
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
-        """Tell what is to be told of those that run here, and end what is no longer wanted."""
+        """Report on the running attempts and stop those that are no longer needed."""
         sure = self._lease.sure(now_ns)
         for key, retry_ns in tuple(self._starting.items()):
             if not retry_ns or now_ns < retry_ns or not sure:
                 continue
             del self._starting[key]
             row = self._state.missions.get(key.mission)
-            # It may be begun by somebody else by now, or be ready for this robot's new lease.
+            # Another robot may have started it by now, or it may be ready under our new lease.
             if row is not None and self.look(row, now_ns, now_ns):
                 self._state.missions.touch(row)
         for running in tuple(self._running.values()):
@@ -306,8 +308,8 @@ class ActivityHost:
             running.under_way = True
             end = running.end
             if end.end is EndKind.CANCELLED and not activity.cancel_asked:
-                # It did as this robot asked when it was cut off. That is no failure, which would be
-                # tried again whatever the author allows: nobody knows how far it came.
+                # This robot cancelled the job when it lost contact. Report an unknown outcome: a
+                # failure would be retried regardless of the activity's `delivery`.
                 end = replace(end, end=EndKind.UNKNOWN)
             self._proposals.propose(MISSIONS, end, ended)
         elif running.beat is not None and now_ns >= running.beat_ns:
@@ -319,7 +321,7 @@ class ActivityHost:
             self._proposals.propose(MISSIONS, operation, ended)
 
     def begun(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
-        """Carry out what the log says has been begun here."""
+        """Run the attempts that the log shows as started on this robot."""
         for number, activity in row.activities.items():
             if (
                 activity.state is not ActivityState.RUNNING
@@ -354,7 +356,7 @@ class ActivityHost:
     def _resume(
         self, running: _Running, activity: Activity, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Hand out the job of a suspended attempt, unless a stop or its delivery forbids that."""
+        """Emit the job of a suspended attempt, unless a stop or its `delivery` forbids it."""
         key, stop = running.key, running.interrupted_by
         if not self.may_start(running.name, now_ns) or self._active >= self._parallel_max:
             return
@@ -372,7 +374,7 @@ class ActivityHost:
         )
 
     def _mine(self, row: MissionRow, key: ActivityKey) -> Activity | None:
-        """Return the activity of an attempt, where it still runs here."""
+        """Return the activity of an attempt if it is still running on this robot."""
         activity = row.activities.get(key.activity)
         if (
             activity is None

@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for missions: plain values."""
+"""Runtime inputs and outputs of missions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ UserOperation = Begin | Signal | Cancel | Forget
 
 @value
 class MissionRequest(FeatureInput):
-    """Somebody at this robot wants a mission begun, told something, ended or forgotten."""
+    """Local request to start, signal, cancel or forget a mission."""
 
     key: int
     operation: UserOperation
@@ -25,11 +25,11 @@ class MissionRequest(FeatureInput):
 @value
 class MissionsRequest(FeatureInput):
     """
-    Somebody at this robot wants to know how missions stand, here and now.
+    Request for the current local state of missions.
 
-    :param mission: one mission; '': all that begin with `prefix`.
-    :param history_from: of the one mission, the history from this event on (from 0); of several,
-        the missions from this one on.
+    :param mission: mission name; '' selects all missions that start with `prefix`.
+    :param history_from: for one mission, the zero-based index of the first history event; for
+        several, the index of the first mission.
     """
 
     key: int
@@ -41,7 +41,7 @@ class MissionsRequest(FeatureInput):
 
 @value
 class MissionQueryRequest(FeatureInput):
-    """Somebody at this robot asks the code of a mission something."""
+    """Local request to query a mission's code."""
 
     key: int
     mission: str
@@ -52,9 +52,9 @@ class MissionQueryRequest(FeatureInput):
 @value
 class MissionWatchRequest(FeatureInput):
     """
-    Somebody at this robot wants to be told how a mission goes, until it has ended.
+    Local request to watch a mission until it ends.
 
-    :param mission: '': of all missions, and each change from now on.
+    :param mission: mission name; '' watches all future changes of all missions.
     """
 
     key: int
@@ -63,7 +63,7 @@ class MissionWatchRequest(FeatureInput):
 
 @value
 class MissionWatchCancelled(FeatureInput):
-    """Whoever watched does no longer."""
+    """Cancellation of a mission watch."""
 
     key: int
 
@@ -71,9 +71,9 @@ class MissionWatchCancelled(FeatureInput):
 @value
 class ActivityKey:
     """
-    An attempt that runs at this robot.
+    Identifier of an attempt running on this robot.
 
-    :param lease: with which it was begun: of this boot.
+    :param lease: lease of this boot under which the attempt was started.
     """
 
     mission: str
@@ -85,7 +85,7 @@ class ActivityKey:
 
 @value
 class ActivityEnded(FeatureInput):
-    """An attempt that ran here has ended."""
+    """Report that a local attempt has ended."""
 
     attempt: ActivityKey
     end: EndKind
@@ -96,7 +96,7 @@ class ActivityEnded(FeatureInput):
 
 @value
 class ActivityHeartbeat(FeatureInput):
-    """An attempt that runs here gives a sign of life."""
+    """Heartbeat of a local attempt."""
 
     attempt: ActivityKey
     details: bytes
@@ -104,7 +104,7 @@ class ActivityHeartbeat(FeatureInput):
 
 @value
 class OrphanGoals(FeatureInput):
-    """How many action goals may still be running although their steps have ended."""
+    """Number of action goals that may still be running although their steps have ended."""
 
     count: int
 
@@ -123,9 +123,9 @@ MissionInput = (
 @value
 class MissionResponse(FeatureOutput):
     """
-    To whoever asked: what became of it.
+    Response to a MissionRequest.
 
-    :param result: where it went through the log.
+    :param result: result of the operation, if it was committed.
     """
 
     key: int
@@ -137,13 +137,13 @@ class MissionResponse(FeatureOutput):
 @value
 class MissionView:
     """
-    How a mission stands at this robot.
+    State of a mission as seen by this robot.
 
-    :param reason: why it stands NONDETERMINISTIC, or how it failed or was cancelled.
-    :param kind: of the error, where it failed.
-    :param result: where it completed.
-    :param under_way: what is done for it: name, attempt and robot of each activity.
-    :param length: events in its history.
+    :param reason: why the mission is NONDETERMINISTIC, failed or was cancelled.
+    :param kind: error type, if the mission failed.
+    :param result: result, if the mission completed.
+    :param under_way: name, attempt and robot of each activity in progress.
+    :param length: number of events in the history.
     """
 
     mission: str
@@ -164,11 +164,11 @@ class MissionView:
 @value
 class MissionsResponse(FeatureOutput):
     """
-    To whoever asked: the missions.
+    Response to a MissionsRequest.
 
-    :param history: of the one mission that was asked for.
-    :param more: there are more missions, or more events.
-    :param reason: why this robot knows of none; '': it would.
+    :param history: history events, if a single mission was requested.
+    :param more: whether more missions or events follow.
+    :param reason: why this robot cannot list missions; '' if it can.
     """
 
     key: int
@@ -182,9 +182,9 @@ class MissionsResponse(FeatureOutput):
 @value
 class MissionQueryResponse(FeatureOutput):
     """
-    To whoever asked: what the code says.
+    Response to a MissionQueryRequest, with the answer of the mission's code.
 
-    :param reason: why there is no answer; '': there is.
+    :param reason: why the query failed; '' on success.
     """
 
     key: int
@@ -195,9 +195,9 @@ class MissionQueryResponse(FeatureOutput):
 @value
 class MissionNotification(FeatureOutput):
     """
-    To whoever watches: how the mission stands; None: there is none.
+    Mission state sent to a watcher; `view` is None if the mission does not exist.
 
-    Where it has ended, nothing more is told.
+    No notification follows once the mission has ended.
     """
 
     key: int
@@ -207,11 +207,11 @@ class MissionNotification(FeatureOutput):
 @value
 class ActivityJob(FeatureOutput):
     """
-    To do: an attempt of an activity, here and now.
+    Request to run an attempt of an activity on this robot now.
 
-    :param token: the same for all attempts: by it an idempotent target knows them as one.
-    :param repeated: of an earlier attempt nobody knows how far it came.
-    :param beat: what the last sign of life of an earlier attempt said; b'': nothing.
+    :param token: idempotency key, equal for all attempts.
+    :param repeated: whether the outcome of an earlier attempt is unknown.
+    :param beat: details from the last heartbeat of an earlier attempt; b'' if there are none.
     """
 
     attempt: ActivityKey
@@ -224,7 +224,7 @@ class ActivityJob(FeatureOutput):
 
 @value
 class ActivityStop(FeatureOutput):
-    """To end: an attempt that runs here is no longer wanted; how it ends is told all the same."""
+    """Request to stop a local attempt; its outcome must still be reported."""
 
     attempt: ActivityKey
     reason: str
@@ -232,6 +232,6 @@ class ActivityStop(FeatureOutput):
 
 @value
 class StoppedNotification(FeatureOutput):
-    """Tells activities which stops hold at this robot; '': none does any more."""
+    """Notifies activities of the stops active on this robot; '' once there are none."""
 
     stopped: str

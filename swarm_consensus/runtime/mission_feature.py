@@ -1,10 +1,10 @@
 """
-The missions of one robot: it runs the code of those whose worker it is, and takes over others.
+Runs the missions for which this robot is the worker, and takes over unclaimed ones.
 
-Everything is read from the replicated state, after whatever changed it: who the worker is, how far
-the history has come, what is to be begun. What this robot wants is proposed, and until it shows in
-the state nothing has happened. The code is run from the history alone, so that two robots that
-both believe to be the worker ask for the same, and only the one of the higher epoch gets it.
+The worker, the history and the activities to start are all read from the replicated state after
+each change. This robot only proposes changes, which take effect once they appear in the state. The
+code is driven by the history alone, so two robots that both believe they are the worker propose the
+same events, and only the one with the higher epoch succeeds.
 """
 
 from __future__ import annotations
@@ -48,23 +48,23 @@ from swarm_consensus.runtime.mission_requests import MISSIONS, MissionRequests
 from swarm_consensus.runtime.mission_robots import MissionRobots
 from swarm_consensus.transport.errors import EncodeError
 
-# Of one mission, at once: an append has to fit into a frame.
+# Limits of one append to a mission, which must fit into a frame.
 BATCH_EVENTS_MAX = 64
 BATCH_BYTES_MAX = 24_000
-# Most that a step takes in of histories: a replay must not hold up the robot.
+# Maximum number of history events per step, so that a replay does not block the robot.
 REPLAY_EVENTS_MAX = 2_000
 RETRY_NS = SECOND // 5
-# How long after one another robots try to claim what is free.
+# Delay between successive robots' attempts to claim free work.
 TURN_NS = 300 * MILLISECOND
 TURNS_MAX_NS = 2 * SECOND
 
 
-# Then the state says what to do next.
+# After these results, the state determines the next step.
 _SEEN = (MissionResultStatus.DONE, MissionResultStatus.CONFLICT)
 
 
 class _Local:
-    """A mission whose worker this robot is."""
+    """A mission for which this robot is the worker."""
 
     __slots__ = ('code', 'epoch', 'interpreter', 'retry_ns', 'run', 'under_way')
 
@@ -78,7 +78,7 @@ class _Local:
 
 
 class MissionFeature(Feature):
-    """The missions of one robot; without code of missions it only answers its users."""
+    """Runtime feature for missions; without mission code it only serves local requests."""
 
     requests = get_args(MissionInput)
     requests_at_boot = (OrphanGoals,)
@@ -113,19 +113,19 @@ class MissionFeature(Feature):
             self._pauses.reason,
         )
         self._locals: dict[str, _Local] = {}
-        # Missions that have to be looked at though nothing has happened to them.
+        # Missions to revisit even though they have not changed.
         self._unfinished: dict[str, None] = {}
-        # Since when missions, or activities of theirs, have been free for any robot to take.
+        # Time since which each mission, or one of its activities, has been free to claim.
         self._free_ns: dict[str, int] = {}
         self._claiming: set[str] = set()
         self._works = bool(registry.missions or registry.activities)
-        # Missions of which this robot is the worker, or for which it has something to do.
+        # Missions for which this robot is the worker or has work to do.
         self._mine: set[str] = set()
         self._replayed = 0
         self.dormant = not state.missions.used
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while something is unfinished, else when the lease is to be kept alive."""
+        """Return 1 while work is pending, otherwise the ticks until the next lease renewal."""
         if (
             self._unfinished
             or self._activities.waits
@@ -139,7 +139,7 @@ class MissionFeature(Feature):
         return ticks_until(due_ns, now_ns, self._tick_ns)
 
     def _interpreter(self, row: MissionRow) -> Interpreter | None:
-        """Return what runs a mission here, if it has taken all of its history in."""
+        """Return a mission's local interpreter if it has processed the whole history."""
         local = self._locals.get(row.mission)
         if local is None or local.run != row.run:
             return None
@@ -147,12 +147,12 @@ class MissionFeature(Feature):
         whole = interpreter.position >= len(row.history) and interpreter.problem is None
         return interpreter if whole else None
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def handle(
         self, request: MissionInput | OrphanGoals, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take in what users and activities of this robot say."""
+        """Process an input from a local user or activity."""
         if isinstance(request, ActivityEnded):
             self._activities.ended(request)
         elif isinstance(request, OrphanGoals):
@@ -163,18 +163,18 @@ class MissionFeature(Feature):
             self._requests.ask(request, self._lease.lease, now_ns, outputs)
 
     def needs_time(self) -> bool:
-        """Return whether a mission waits for a time."""
+        """Return whether any mission has a pending timer."""
         return self._state.missions.timers.any
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Wake up with the first mission."""
+        """Leave the dormant state when the first mission appears."""
         self.dormant = not self._state.missions.used
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Note that the state came by a snapshot."""
+        """Handle the installation of a snapshot."""
         self.dormant = not self._state.missions.used
         self._requests.installed(outputs)
-        # What has ended meanwhile, or was forgotten, nobody else tells of.
+        # Missions that ended or were forgotten in the meantime produce no other notification.
         for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:
             if mission not in self._state.missions.running:
                 self._let_go(mission)
@@ -182,7 +182,7 @@ class MissionFeature(Feature):
     # -- every step -------------------------------------------------------------------------------
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Do what is due."""
+        """Run the due work."""
         missions = self._state.missions
         touched = missions.take_touched()
         if touched:
@@ -256,13 +256,13 @@ class MissionFeature(Feature):
                 self._unfinished[mission] = None
 
     def _turn(self, mission: str, now_ns: int) -> int:
-        """Return after how long it is this robot's turn with what is free, so that few collide."""
+        """Return this robot's delay before claiming free work, staggered to avoid conflicts."""
         there = {self._robot, *self._log_members.among(self._members.alive(now_ns))}
         ranks = sorted(there, key=lambda robot: _rank(mission, robot))
         return min(ranks.index(self._robot) * TURN_NS, TURNS_MAX_NS)
 
     def _end_old_leases(self, row: MissionRow) -> None:
-        """End what an earlier boot of this robot has left: it does not do it any more."""
+        """Revoke the leases left by an earlier boot of this robot."""
         if row.worker == self._robot and row.lease and not self._lease.known(row.lease):
             self._lease.end(row.lease)
         for activity in row.activities.values():
@@ -278,7 +278,7 @@ class MissionFeature(Feature):
 
         def ended(outcome: Outcome | None) -> None:
             self._claiming.discard(mission)
-            # The state says whose it is; where it is free still, its turn comes again.
+            # The state shows who won the claim; if the mission is still free, try again in turn.
             self._free_ns.pop(mission, None)
             self._unfinished[mission] = None
 
@@ -286,14 +286,14 @@ class MissionFeature(Feature):
         self._proposals.propose(MISSIONS, claim, ended)
 
     def _work_on(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
-        """Run the code of a mission as far as its history goes, and propose what it asks for."""
+        """Run a mission's code to the end of its history and propose its commands."""
         mission = row.mission
         local = self._locals.get(mission)
         if local is None or local.run != row.run or local.epoch != row.epoch:
             self._drop(mission)
             code = self._registry.mission(row.name)
             if code is None:
-                # A child or another name than this robot was asked for: others may have it.
+                # This robot lacks the code, e.g. of a child mission; other robots may have it.
                 return
             local = self._locals[mission] = _Local(row, code)
         interpreter = local.interpreter
@@ -351,7 +351,7 @@ class MissionFeature(Feature):
             self._propose(row.mission, local, append, now_ns, keys)
             self._activities.reserve(keys)
         except EncodeError as error:
-            # What the code asks for cannot be said; other code may.
+            # The code's command cannot be serialized; another version of the code may succeed.
             local.under_way = False
             local.interpreter.stop(NonDeterminismError(events[0].__class__.__name__, 0, str(error)))
             self._unfinished[row.mission] = None

@@ -1,8 +1,8 @@
 """
-The lease with which a robot works for missions.
+The lease under which a robot works on missions.
 
-It is held while the robot has something to do for missions, and given up by letting it end. Leases
-that an earlier boot of this robot has left are ended at once: what hangs on them need not wait.
+It is held while the robot has mission work, and otherwise left to expire. Leases from an earlier
+boot are revoked immediately, so that dependent work does not have to wait.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ RETRY_NS = SECOND // 5
 
 class MissionLease:
     """
-    The lease of one robot.
+    Mission lease of one robot.
 
-    :param ttl_ns: how long it lives without being kept alive.
-    :ivar lease: its id; 0: there is none.
+    :param ttl_ns: lifetime of the lease without a keep-alive.
+    :ivar lease: lease id; 0 if there is none.
     """
 
     def __init__(self, proposals: Proposals, ttl_ns: int) -> None:
@@ -30,22 +30,22 @@ class MissionLease:
         self._ttl_ns = ttl_ns
         self._asking = False
         self._next_ns = 0
-        # Up to then it lives for sure, by this robot's own clock.
+        # The lease is guaranteed to be valid until this time on the local clock.
         self._sure_until_ns = 0
         self._revoking: set[int] = set()
         self._known: set[int] = set()
 
     @property
     def due_ns(self) -> int | None:
-        """Return when it is to be kept alive; None: an answer is awaited."""
+        """Return when the next keep-alive is due, or None while a response is pending."""
         return None if self._asking else self._next_ns
 
     def sure(self, now_ns: int) -> bool:
-        """Return whether it lives for sure: another robot cannot have been told that it ended."""
+        """Return whether the lease is certainly valid: no peer can have seen it expire."""
         return self.lease != 0 and now_ns < self._sure_until_ns
 
     def hold(self, now_ns: int) -> None:
-        """Get it, or keep it alive, where that is due."""
+        """Acquire or renew the lease when due."""
         if self._asking or now_ns < self._next_ns:
             return
         self._asking = True
@@ -61,7 +61,7 @@ class MissionLease:
                 self._sure_until_ns = asked_ns + self._ttl_ns
                 self._next_ns = asked_ns + self._ttl_ns // 3
             else:
-                # It has ended, or there is no room for another one.
+                # The lease has expired, or the lease table is full.
                 self._next_ns = asked_ns + (RETRY_NS if self.lease == 0 else 0)
                 self.lease = 0
 
@@ -71,11 +71,11 @@ class MissionLease:
             self._proposals.propose(KEY_VALUE, Grant(self._ttl_ns // MILLISECOND), ended)
 
     def known(self, lease: int) -> bool:
-        """Return whether a lease is of this boot."""
+        """Return whether a lease belongs to this boot."""
         return lease in self._known
 
     def end(self, lease: int) -> None:
-        """End a lease of an earlier boot."""
+        """Revoke a lease of an earlier boot."""
         if lease in self._revoking:
             return
         self._revoking.add(lease)

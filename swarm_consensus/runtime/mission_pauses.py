@@ -1,4 +1,4 @@
-"""Keeps the timeouts of mission steps paused while a stop holds at this robot."""
+"""Pauses the timeouts of mission steps while a stop is active on this robot."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class MissionPauses:
     """
     A mission's worker pauses all of its steps; any other robot pauses those that it runs.
 
-    :param interpreter: returns what runs a mission's code, if this robot is its worker.
+    :param interpreter: returns a mission's interpreter if this robot is its worker.
     """
 
     def __init__(self, core: Core, interpreter: Callable[[MissionRow], Interpreter | None]) -> None:
@@ -31,7 +31,7 @@ class MissionPauses:
         self._due_ns: dict[Pause, int] = {}
 
     def reason(self, row: MissionRow) -> str:
-        """Return which stop a mission waits for; '' if it waits for none."""
+        """Return the stop that pauses a mission, or '' if there is none."""
         stopped = self._core.interlock.stopped
         return f'paused, {stopped}' if stopped and self._waits(row) else ''
 
@@ -47,7 +47,7 @@ class MissionPauses:
                 self._due_ns[pause] = before.get(pause, now_ns)
                 if self._due_ns[pause] <= now_ns:
                     self._due_ns[pause] = now_ns + RENEW_NS
-                    # The next renewal is the retry of a proposal that fails.
+                    # If the proposal fails, the next renewal retries it.
                     core.proposals.propose(MISSIONS, pause, lambda outcome: None)
 
     def _own(self, row: MissionRow) -> Iterator[int]:
@@ -61,7 +61,7 @@ class MissionPauses:
                     yield number
 
     def _held(self, row: MissionRow) -> list[int]:
-        """Return the activities that a stop holds up, searches for a robot included."""
+        """Return the activities blocked by a stop, including searches for a robot."""
         return [
             number
             for number, activity in row.activities.items()

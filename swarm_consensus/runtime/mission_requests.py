@@ -1,4 +1,4 @@
-"""Where this robot's users are served: missions begun, told, ended, asked and watched."""
+"""Serves local requests to start, signal, cancel, query and watch missions."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ from swarm_consensus.runtime.mission_events import (
 from swarm_consensus.runtime.proposals import OperationKind, Proposals
 
 WATCHES_MAX = 1024
-# Most that one answer holds.
+# Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
 
@@ -70,11 +70,11 @@ Request = (
 
 class MissionRequests:
     """
-    The requests of one robot's users about missions.
+    Handler of one robot's mission requests.
 
-    :param registry: its code.
-    :param running: gives what runs a mission here, where it does.
-    :param paused: returns which stop a mission waits for, if any.
+    :param registry: the robot's mission code.
+    :param running: returns a mission's interpreter if the mission runs on this robot.
+    :param paused: returns the stop that pauses a mission, if any.
     """
 
     def __init__(
@@ -98,9 +98,10 @@ class MissionRequests:
 
     def ask(self, request: Request, lease: int, now_ns: int, outputs: list[Output]) -> None:
         """
-        Take a request in, or answer it at once.
+        Accept a request, or respond to it immediately.
 
-        :param lease: of this robot; a mission that it begins it runs, where it has the code.
+        :param lease: this robot's lease; the robot runs a mission that it starts if it has the
+            code.
         """
         if isinstance(request, MissionRequest):
             self._change(request, lease, now_ns, outputs)
@@ -126,15 +127,15 @@ class MissionRequests:
         self._proposals.request(MISSIONS, request, now_ns, outputs)
 
     def installed(self, outputs: list[Output]) -> None:
-        """Note that the state came by a snapshot: those who watch are told."""
+        """Notify the watchers after a snapshot was installed."""
         for key, mission in tuple(self._watches.items()):
             if mission:
                 self._tell(key, mission, outputs)
 
-    # -- looking ----------------------------------------------------------------------------------
+    # -- reads and watches -------------------------------------------------------------------------
 
     def touched(self, missions: Collection[str], outputs: list[Output]) -> None:
-        """Tell those who watch missions to which something has happened."""
+        """Notify the watchers of the changed missions."""
         if self._watches:
             those = frozenset(missions)
             for key, mission in tuple(self._watches.items()):
@@ -176,7 +177,7 @@ class MissionRequests:
         return MissionsResponse(request.key, index, found, more=last < len(rows))
 
     def _view(self, row: MissionRow) -> MissionView:
-        """Return how a mission stands, and what it waits for that may never come."""
+        """Return a mission's state, with the reason if it may be blocked indefinitely."""
         seen = view(row)
         if row.status is not MissionStatus.RUNNING:
             return seen
@@ -230,7 +231,7 @@ class MissionRequests:
 
 
 def view(row: MissionRow) -> MissionView:
-    """Return how a mission stands."""
+    """Return the state of a mission."""
     last = row.history[-1].event
     reason, kind, result = row.reason, '', b''
     if isinstance(last, MissionCompleted):

@@ -1,11 +1,11 @@
 """
-Robots that missions have for a block (missions/robots.py), at one of them.
+Reservation of this robot by a mission for a block of code (missions/robots.py).
 
-A mission's wish for a robot is an activity that any robot may begin. The allocator finds the robot
-that does. It keeps the activity running, and begins it again after a restart; no other robot does
-that. It ends when the mission asks for that, or when the user's node takes the robot off duty.
+A mission's request for a robot is an activity that any robot may start. The allocator chooses the
+robot, which keeps the activity running and is the only one to start it again after a restart. The
+activity ends when the mission cancels it or the user's node takes the robot off duty.
 
-A robot that stays paused ends its attempt as a restart does, and begins the next one when it can
+A robot that stays paused ends its attempt, as on a restart, and starts the next one when it can
 work again. The mission's `patience` limits the time in between.
 """
 
@@ -37,9 +37,9 @@ RETRY_NS = SECOND // 5
 
 class MissionRobots:
     """
-    The missions that want a robot, and the one that has this robot.
+    Tracks the missions that need a robot, and the one that holds this robot.
 
-    :param lease: with which this robot works for missions.
+    :param lease: this robot's mission lease.
     """
 
     def __init__(
@@ -49,9 +49,9 @@ class MissionRobots:
         self._searches = searches
         self._lease = lease
         self._proposals = proposals
-        # Of each mission, what can be begun here, by the names of the searches.
+        # Attempts that this robot could start, by mission and search name.
         self._open: dict[str, dict[str, Attempt]] = {}
-        # What this robot had begun before it was restarted, and what it has begun.
+        # Attempts to resume after a restart, and attempts running on this robot.
         self._again: dict[str, Attempt] = {}
         self._held: dict[str, tuple[Attempt, Activity]] = {}
         self._under_way: set[Attempt] = set()
@@ -59,18 +59,18 @@ class MissionRobots:
 
     @property
     def needs_lease(self) -> bool:
-        """Whether this robot is held, or may be found."""
+        """Whether this robot is held by a mission or may win a search."""
         return bool(self._held or self._again or (self._searches.on_duty and self._searches.tasks))
 
     @property
     def waits(self) -> bool:
-        """Whether something is to be said to the log."""
+        """Whether a proposal is pending."""
         if self._searches.won or (self._again and not self._searches.away):
             return True
         return bool(self._held) and any(self._end_of(each) for _, each in self._held.values())
 
     def look(self, row: MissionRow) -> None:
-        """See which robots a mission wants, or has."""
+        """Update the searches and reservations of a mission."""
         self.drop(row.mission)
         for number, activity in row.activities.items():
             if activity.scheduled.name != ROBOT_ACTIVITY:
@@ -88,7 +88,7 @@ class MissionRobots:
         self._note()
 
     def drop(self, mission: str) -> None:
-        """Forget a mission that has ended, or is looked at anew."""
+        """Forget a mission that has ended or is about to be re-examined."""
         for name in self._open.pop(mission, {}):
             del self._searches.tasks[name]
         for name in [n for n, attempt in self._again.items() if attempt.mission == mission]:
@@ -105,7 +105,7 @@ class MissionRobots:
             searches.won = ''
 
     def step(self, now_ns: int) -> None:
-        """Say to the log what is due."""
+        """Submit the proposals that are due."""
         if now_ns < self._retry_ns or not self._lease.sure(now_ns):
             return
         lease = self._lease.lease
@@ -140,7 +140,7 @@ class MissionRobots:
         self._under_way.add(attempt)
 
         def ended(_outcome: Outcome | None) -> None:
-            # Where it was done the state says so next.
+            # A successful proposal will appear in the state.
             self._under_way.discard(attempt)
             self._retry_ns = now_ns + RETRY_NS
 
@@ -148,7 +148,7 @@ class MissionRobots:
 
 
 def _name(row: MissionRow, number: int) -> str:
-    """Return the name of a search among tasks, whose names are shorter than those of missions."""
+    """Return a search's task name, hashed because mission names can be too long."""
     text = f'{row.mission}\0{row.run}\0{number}'
     return f'swarm_consensus/{hashlib.blake2b(text.encode(), digest_size=12).hexdigest()}'
 

@@ -1,9 +1,9 @@
 """
-When the chunks that no model needs may go.
+Schedules the deletion of chunks that no model needs.
 
-The log says which parameters are in force, and a robot that has just booted does not know yet how
-much of its log is decided. So a linearizable read precedes each cleanup: what was decided before it
-is applied here then. A robot that reaches no majority deletes nothing.
+The log determines the current parameters, but a freshly booted robot does not know yet how much of
+its log is committed. Each cleanup is therefore preceded by a linearizable read, which ensures that
+all earlier decisions are applied locally. A robot that cannot reach a majority deletes nothing.
 """
 
 from __future__ import annotations
@@ -13,18 +13,18 @@ from collections.abc import Callable
 from swarm_consensus.protocols.raft import Raft
 from swarm_consensus.runtime.config import SECOND
 
-# Between two cleanups, and after a boot: by then the other robots have told their contributions
-# again, whose chunks may be here already.
+# Delay between cleanups and after boot. It lets peers re-announce their contributions, whose chunks
+# may already be stored here.
 PERIOD_NS = 120 * SECOND
 RETRY_NS = 10 * SECOND
 
 
 class ModelCleanup:
     """
-    The cleanups of one robot; the first follows its boot.
+    Cleanup schedule of one robot; the first cleanup follows its boot.
 
-    :param new_read: gives the id of a read.
-    :ivar due_ns: when the next one is looked after; None: there is nothing new to clean up.
+    :param new_read: returns a new read request id.
+    :ivar due_ns: time of the next cleanup attempt; None if there is nothing new to clean up.
     """
 
     def __init__(self, raft: Raft, new_read: Callable[[], str], now_ns: int) -> None:
@@ -32,16 +32,16 @@ class ModelCleanup:
         self._new_read = new_read
         self._earliest_ns = now_ns + PERIOD_NS
         self.due_ns: int | None = self._earliest_ns
-        # Of the read that is under way; '': none.
+        # Id of the in-flight read; '' if there is none.
         self._request_id = ''
         self._confirmed = False
 
     def want(self) -> None:
-        """Note that chunks may have become useless."""
+        """Schedule a cleanup because chunks may have become unused."""
         self.due_ns = self._earliest_ns
 
     def begins(self, now_ns: int) -> bool:
-        """Return whether to clean up now; asks the log first where that is due."""
+        """Return whether to clean up now; start the preceding read when it is due."""
         if self._confirmed:
             self._confirmed = False
             self._earliest_ns = now_ns + PERIOD_NS
@@ -55,12 +55,12 @@ class ModelCleanup:
         return False
 
     def read_confirmed(self, request_id: str) -> None:
-        """Note that all that was decided before the read is applied here."""
+        """Record that all decisions before the read are applied locally."""
         if request_id == self._request_id:
             self._request_id = ''
             self._confirmed = True
 
     def read_failed(self, request_id: str) -> None:
-        """Note that no majority was in reach: the log is asked again later."""
+        """Record that no majority was reachable; the read is retried later."""
         if request_id == self._request_id:
             self._request_id = ''

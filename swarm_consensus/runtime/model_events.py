@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for models that robots share."""
+"""Runtime inputs and outputs of shared models."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class ModelContributed(FeatureInput):
-    """This robot has a contribution to a model, whose chunks are held."""
+    """A local contribution to a model, whose chunks are already stored."""
 
     model: str
     manifest: Manifest
@@ -21,9 +21,9 @@ class ModelContributed(FeatureInput):
 @value
 class ModelMergeRequest(FeatureInput):
     """
-    Somebody at this robot wants a new version made; ModelJob or ModelMergeResponse follows.
+    Local request to merge a new version; answered by ModelJob or ModelMergeResponse.
 
-    :param contributions_min: without which none is made.
+    :param contributions_min: minimum number of contributions required.
     """
 
     key: int
@@ -34,10 +34,10 @@ class ModelMergeRequest(FeatureInput):
 @value
 class ModelMade(FeatureInput):
     """
-    What came of a ModelJob.
+    Result of a ModelJob.
 
-    :param result: which is held now; None: it could not be made.
-    :param spoiled: contribution that it failed at.
+    :param result: the merged blob, now stored locally; None if the merge failed.
+    :param spoiled: the contribution that caused the failure.
     """
 
     model: str
@@ -49,7 +49,7 @@ class ModelMade(FeatureInput):
 
 @value
 class ModelDamaged(FeatureInput):
-    """Chunks of a blob that was here turned out to be damaged when they were read."""
+    """Report that chunks of a stored blob were found to be corrupt on read."""
 
     model: str
     blob: Blob
@@ -61,10 +61,10 @@ ModelInput = ModelContributed | ModelMergeRequest | ModelMade | ModelDamaged
 @value
 class ModelJob(FeatureOutput):
     """
-    A version of a model is to be made; ModelMade is to follow.
+    Request to build a model version; must be answered with ModelMade.
 
-    :param key: of the ModelMergeRequest; 0: nobody asked.
-    :param revision: of the decision in force.
+    :param key: key of the ModelMergeRequest; 0 if there was no request.
+    :param revision: revision of the current decision.
     """
 
     model: str
@@ -75,7 +75,7 @@ class ModelJob(FeatureOutput):
 
 @value
 class ModelReady(FeatureOutput):
-    """The parameters in force are here."""
+    """Notification that the current parameters are available locally."""
 
     model: str
     ready: Ready
@@ -83,14 +83,14 @@ class ModelReady(FeatureOutput):
 
 @value
 class ModelChunksUsed(FeatureOutput):
-    """The chunks that are of use at this robot, for all its models: all others may go."""
+    """The chunks needed by any of this robot's models; all others may be deleted."""
 
     chunks: frozenset[bytes]
 
 
 @value
 class ModelApplied(FeatureOutput):
-    """A contribution of this robot is part of the parameters in force."""
+    """Notification that the current parameters include a contribution of this robot."""
 
     model: str
     version: int
@@ -99,14 +99,14 @@ class ModelApplied(FeatureOutput):
 @value
 class ModelStatus:
     """
-    How the exchange of one model stands.
+    Exchange status of one model.
 
-    :param revision: of the decision in force; 0: none.
-    :param parameters: name of the parameters in force, hex.
-    :param ready: whether they are here.
-    :param known: robots with a contribution to them.
-    :param here: of how many of them the update is here.
-    :param refused: contributions and decisions that did not fit.
+    :param revision: revision of the current decision; 0 if there is none.
+    :param parameters: hex hash of the current parameters.
+    :param ready: whether the current parameters are available locally.
+    :param known: robots with a contribution to the current parameters.
+    :param here: number of these contributions that are stored locally.
+    :param refused: number of rejected contributions and decisions.
     """
 
     name: str
@@ -121,10 +121,10 @@ class ModelStatus:
 @value
 class ModelReport(FeatureOutput):
     """
-    How the exchange of models stands at this robot, once a second.
+    Model exchange status of this robot, emitted once per second.
 
-    :param wanted: blobs that are being fetched.
-    :param no_room: chunks that could not be kept.
+    :param wanted: number of blobs being fetched.
+    :param no_room: number of chunks that could not be stored.
     """
 
     models: tuple[ModelStatus, ...]
@@ -135,7 +135,7 @@ class ModelReport(FeatureOutput):
 
 @value
 class ModelMergeResponse(FeatureOutput):
-    """No version is made, and why."""
+    """Response that explains why no version was merged."""
 
     key: int
     reason: str

@@ -1,10 +1,9 @@
 """
-The models that this robot shares with the others: chunks, contributions, and what is in force.
+Model sharing between robots: chunks, contributions and the current version.
 
-The numbers themselves are worked on elsewhere (`ModelJob` out, `ModelMade` back): a merge takes
-longer than any step may. A robot tells its own contribution by itself and again now and then, until
-a version is in force that was made without or with it; nobody tells that of another, so where
-frames are signed nobody can speak for another either.
+The numeric work runs elsewhere (`ModelJob` out, `ModelMade` in), because a merge takes longer than
+a step may. A robot announces its own contribution periodically until a new version, with or without
+it, takes effect. Contributions are never relayed, so with signed frames they cannot be forged.
 """
 
 from __future__ import annotations
@@ -59,34 +58,35 @@ from swarm_consensus.transport.guard import Receipt
 
 SUBJECT_PREFIX = 'model/'
 TELL_NS = 2 * SECOND
-# Time for contributions of a version to come, before its result is fetched instead.
+# How long to wait for a version's contributions before fetching its result instead.
 PATIENCE_NS = 10 * SECOND
-# Time for an answer to a request for chunks.
+# Timeout of a chunk request.
 ANSWER_NS = SECOND // 2
-# Time for a version that the leader made to be decided, before it makes another one.
+# How long the leader waits for its merged version to be decided before merging again.
 MERGE_RETRY_NS = 20 * SECOND
-# Time for decided parameters to come, before people are told that they do not.
+# How long to wait for decided parameters before warning the operator.
 LACKING_NS = 60 * SECOND
 
 
 class _Model:
-    """One model, and what is asked for it at this robot."""
+    """One model and its pending local requests."""
 
     def __init__(self, setup: ModelSetup, exchange: Exchange) -> None:
         self.setup = setup
         self.subject = SUBJECT_PREFIX + setup.name
         self.exchange = exchange
-        # Who asked for the version that is being tried.
+        # Key of the request for the version being merged.
         self.key = 0
         self.contributions_min = 1
         self.tell_ns = 0
         self.merge_ns = 0
-        # When to say that the version in force is not here; 0: it was said, or none is decided.
+        # When to warn that the current version is missing; 0 if already reported or none is
+        # decided.
         self.lacking_ns = 0
 
 
 class ModelFeature(Feature):
-    """The models of one robot."""
+    """Runtime feature for one robot's shared models."""
 
     requests = get_args(ModelInput)
     messages = MODEL_MESSAGES
@@ -132,7 +132,7 @@ class ModelFeature(Feature):
         }
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while something is on its way, else when to tell again or to clean up."""
+        """Return 1 during a transfer, otherwise the ticks to the next announcement or cleanup."""
         models = self._models.values()
         if not self._transfer.idle or any(model.exchange.waiting for model in models):
             return 1
@@ -166,7 +166,7 @@ class ModelFeature(Feature):
         )
 
     def _here(self, blob: Blob) -> bool:
-        """Return whether all of a blob is held; only nodes are read."""
+        """Return whether a blob is stored completely; reads only its inner nodes."""
         parts = [blob.whole]
         while parts:
             part = parts.pop()
@@ -179,18 +179,18 @@ class ModelFeature(Feature):
                 parts.extend(part.children(data))
         return True
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def receive(
         self, receipt: Receipt[object], message: ModelMessage, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take in a message of another robot."""
+        """Process a message from a peer."""
         problem = self.hear(receipt.sender, message)
         if problem:
             self._dropped[problem] += 1
 
     def hear(self, sender: str, message: ModelMessage) -> str:
-        """Take in a message; returns why it counts for nothing, '' if it does."""
+        """Process a message; return why it was dropped, or '' if it was accepted."""
         if not isinstance(message, ContributionNotification):
             self._transfer.receive(sender, message)
             return ''
@@ -208,7 +208,7 @@ class ModelFeature(Feature):
         return ''
 
     def handle(self, request: ModelInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take in what this robot's own users and its workshop say."""
+        """Process an input from a local user or the workshop."""
         model = self._models.get(request.model)
         if model is None:
             if isinstance(request, ModelMergeRequest):
@@ -224,7 +224,7 @@ class ModelFeature(Feature):
             if request.make.wanted is None and request.result is None and request.spoiled is None:
                 outputs.append(ModelMergeResponse(model.key, request.reason))
             if request.spoiled is not None and request.make.wanted is None:
-                # Without it the others may still do.
+                # Retry without the bad contribution; the others may be enough.
                 self._propose(model, model.key, model.contributions_min, outputs)
         elif isinstance(request, ModelDamaged):
             model.exchange.lost(request.blob)
@@ -250,23 +250,23 @@ class ModelFeature(Feature):
             model.tell_ns = now_ns + TELL_NS * self._sender.overlay.stretch
 
     def read_confirmed(self, request_id: str, index: int) -> None:
-        """Let the cleanup go on that asked for this read, if any."""
+        """Resume the cleanup that requested this read, if any."""
         self._cleanup.read_confirmed(request_id)
 
     def read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
-        """Have the cleanup that asked for this read wait, if any."""
+        """Postpone the cleanup that requested this read, if any."""
         self._cleanup.read_failed(request_id)
 
     # -- every step -------------------------------------------------------------------------------
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Let ticks pass."""
+        """Count elapsed ticks."""
         self._ticks += ticks
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Do what is due."""
+        """Run the due work."""
         ticks, self._ticks = self._ticks, 0
         leads = self._raft.leader == self._config.robot
         for model in self._models.values():
@@ -291,7 +291,7 @@ class ModelFeature(Feature):
         if ticks and now_ns >= self._report_ns:
             self._report_ns = now_ns + SECOND
             outputs.append(self._report())
-        # What arrives may have something made or fetched, which may be here already.
+        # An arriving blob may trigger a merge, or a fetch of data that is already stored.
         while self._carry_out(outputs):
             pass
         if self._cleanup.begins(now_ns):
@@ -310,7 +310,7 @@ class ModelFeature(Feature):
     def _merge_by_itself(self, model: _Model, now_ns: int, outputs: list[Output]) -> None:
         wanted = model.setup.merge_at
         if now_ns >= model.merge_ns and model.exchange.may_propose(wanted):
-            # Not again while it is tried and proposed.
+            # Do not start another merge while this one is being built and proposed.
             model.merge_ns = now_ns + MERGE_RETRY_NS
             self._propose(model, 0, wanted, outputs)
 
@@ -329,7 +329,7 @@ class ModelFeature(Feature):
         for serve in batch.serve:
             data = self._chunks.read(serve.hash)
             if data is not None:
-                # Asked for again while it waits to leave, it leaves once.
+                # The key deduplicates repeated requests for a chunk that is still queued.
                 key = f'chunk {serve.to} {serve.hash.hex()}'
                 self._sender.offer(Chunk(serve.hash, data), (serve.to,), key)
         for told in batch.tell:
@@ -361,7 +361,7 @@ class ModelFeature(Feature):
             outputs.append(Notice(f'model {name}: {effect.text}', warning=True))
 
     def _used(self) -> set[bytes]:
-        """Return the chunks of all that is of use."""
+        """Return the chunks of all blobs in use."""
         return {
             chunk
             for model in self._models.values()

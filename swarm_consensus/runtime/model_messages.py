@@ -1,4 +1,4 @@
-"""What robots say to each other about models."""
+"""Peer messages for model sharing."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ MANIFEST_BYTES_MAX = 1024
 @value
 class ContributionNotification:
     """
-    A robot tells of its own newest contribution to a model.
+    Announcement of the sender's latest contribution to a model.
 
-    :param manifest: as `Manifest.encoded` gives it.
+    :param manifest: the result of `Manifest.encoded`.
     """
 
     model: Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]

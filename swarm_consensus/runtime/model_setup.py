@@ -1,4 +1,4 @@
-"""What a robot is told of a model that it shares with the others."""
+"""Configuration of a shared model."""
 
 from __future__ import annotations
 
@@ -11,12 +11,13 @@ from swarm_consensus.protocols.values import value
 @value
 class ModelSetup:
     """
-    A model that the robots share.
+    Configuration of one model that the robots share.
 
-    :param architecture: of its parameters.
-    :param initial: those of the model file, whose chunks are held.
-    :param rule: by which new versions are merged.
-    :param merge_at: contributions at which the leader has them merged by itself; 0: never.
+    :param architecture: architecture of the model's parameters.
+    :param initial: parameters from the model file, whose chunks are already stored.
+    :param rule: merge rule for new versions.
+    :param merge_at: number of contributions at which the leader merges automatically; 0 disables
+        it.
     """
 
     name: str

@@ -1,11 +1,11 @@
-"""What goes into the runtime and comes out of it about the shared map of objects."""
+"""Runtime inputs and outputs of the shared object map."""
 
 from __future__ import annotations
 
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
-# Kinds of the body of a page: with coordinates of 32 bits, and with larger ones.
+# Page body kinds: 32-bit coordinates and wider coordinates.
 PAGE_KIND, WIDE_PAGE_KIND = 1, 2
 WIDE_PAGE_FORMAT = 15
 
@@ -13,9 +13,9 @@ WIDE_PAGE_FORMAT = 15
 @value
 class ObjectPagesUpdate(FeatureInput):
     """
-    What this robot tells the others of its tracks.
+    Pages of this robot's tracks to send to its peers.
 
-    :param pages: number and content of each page that is new; the runtime reads only its kind.
+    :param pages: number and content of each new page; the runtime reads only its kind.
     """
 
     pages: tuple[tuple[int, bytes], ...]
@@ -24,9 +24,9 @@ class ObjectPagesUpdate(FeatureInput):
 @value
 class ObjectPageNotification(FeatureOutput):
     """
-    A page of another robot, newer than all before it of this number and boot.
+    A peer's page, newer than all earlier pages with the same number and boot.
 
-    :param incarnation: boot of that robot.
+    :param incarnation: boot of the peer.
     """
 
     robot: str
@@ -38,9 +38,9 @@ class ObjectPageNotification(FeatureOutput):
 @value
 class WidePagesNotification(FeatureOutput):
     """
-    Wide pages of this robot have begun or ceased to wait for their format.
+    Notification that wide pages have started or stopped waiting for their format.
 
-    :param waiting: whether any page waits, so that the other robots lack it.
+    :param waiting: whether any page is held back and therefore missing at the peers.
     """
 
     waiting: bool

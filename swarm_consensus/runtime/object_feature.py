@@ -1,8 +1,8 @@
 """
-The pages of the shared map of objects, on their way between the robots.
+Exchanges the pages of the shared object map between robots.
 
-What stands on them is found and matched elsewhere (perception/object_map), beside this loop: that
-takes longer than a step may.
+Their objects are detected and matched outside this loop (perception/object_map), because that takes
+longer than a step may.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from swarm_consensus.runtime.object_events import (
 )
 
 NAME = 'objects'
-# The format that brought them.
+# Format that introduced object pages.
 FORMAT = 4
 PAGES_MAX = 64
 PAGE_BYTES_MAX = 8_192
-# MessagePack: an array of two items, and the kind.
+# MessagePack header of a two-item array, followed by the kind.
 WIDE_PREFIX = bytes((0x92, WIDE_PAGE_KIND))
 
 
 class ObjectFeature(Feature):
-    """The part of a robot for pages of the map."""
+    """Runtime feature that exchanges object map pages."""
 
     requests = (ObjectPagesUpdate,)
 
@@ -43,17 +43,17 @@ class ObjectFeature(Feature):
         self._carried = core.carried
         self._carried.listen(NAME, self._take)
         self._dropped = core.deciding.dropped
-        # The newest of each number, until all robots know what it is.
+        # Latest page of each number, held back until all robots support its format.
         self._held: dict[int, bytes] = {}
         self._wide_waiting = False
         self._came: list[ObjectPageNotification] = []
 
     def handle(self, request: ObjectPagesUpdate, now_ns: int, outputs: list[Output]) -> None:
-        """Tell the others what is new."""
+        """Queue new pages for the peers."""
         self._held.update(request.pages)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Pass pages on, both ways."""
+        """Forward incoming and outgoing pages."""
         outputs += self._came
         self._came.clear()
         if self._held and self._state.format >= FORMAT:

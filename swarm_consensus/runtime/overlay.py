@@ -2,12 +2,12 @@
 The peers to which a robot talks regularly, so that its idle cost does not grow with the fleet.
 
 The members form a ring, ordered by a hash of their names. Each sends its heartbeat to two
-neighbours on either side, and watches these. News goes from its origin to all robots once; relays,
-repeats and digests go to the neighbours only. In a swarm of up to five, all are neighbours.
+neighbours on either side and monitors them. An update is broadcast once by its origin; relays,
+repeats and digests go only to the neighbours. In a swarm of up to five, all robots are neighbours.
 
-If every robot hears its neighbours, the ring connects all. A robot with a neighbour that is alive
-but out of range is *searching*: it talks to everybody in range, and they add it to their peers.
-A rare broadcast finds robots that are not known to be alive.
+If every robot hears its neighbours, the ring is connected. A robot with a neighbour that is alive
+but out of range is *searching*: it sends to all robots in range, and they add it to their peers. An
+occasional broadcast finds robots that are not known to be alive.
 
 Congestion causes false suspicions, and gossip about them adds to the congestion. So membership
 gossip and broadcast heartbeats are rate-limited, with an equal share for each robot (as in RTCP).
@@ -26,11 +26,11 @@ from swarm_consensus.runtime.peer_tracker import PeerTracker
 # Neighbours on each side of the ring.
 SIDE = 2
 SMALL_SWARM = 2 * SIDE + 1
-# With more robots in range, a searching robot picks some of them instead of broadcasting.
-# Otherwise congestion, which silences neighbours too, would cause more congestion.
+# With more robots in range, a searching robot picks a subset instead of broadcasting. Otherwise
+# congestion, which also silences neighbours, would cause more congestion.
 IN_RANGE_MAX = 24
 SEARCHERS_MAX = 8
-# In peer timeouts: how long a search lasts, and how long a robot that was heard is in range.
+# Duration of a search, and how long a robot counts as in range after a frame, in peer timeouts.
 SEARCH_TIMEOUTS, IN_RANGE_TIMEOUTS = 5, 15
 # Repeats that every robot must receive keep their configured period up to this many robots.
 STRETCH_ROBOTS = 10
@@ -44,10 +44,10 @@ BURST_BROADCASTS = 2
 @value
 class Reachability:
     """
-    Sent with the heartbeat while one of the two holds, and once afterwards.
+    Sent with the heartbeat while either flag is set, and once afterwards.
 
-    :param searching: the sender asks the receivers for their heartbeats and gossip.
-    :param isolated: the sender receives nothing.
+    :param searching: whether the sender requests the receivers' heartbeats and gossip.
+    :param isolated: whether the sender receives no frames.
     """
 
     searching: bool
@@ -55,7 +55,7 @@ class Reachability:
 
 
 def ring_neighbours(robot: str, others: Collection[str]) -> tuple[str, ...]:
-    """Return the neighbours of a robot in its ring with others, sorted."""
+    """Return a robot's sorted neighbours in the ring that it forms with `others`."""
     ring = sorted({robot, *others}, key=_position)
     place = ring.index(robot)
     near = {ring[(place + step) % len(ring)] for step in range(-SIDE, SIDE + 1)}
@@ -72,9 +72,9 @@ class Overlay:
     """
     The regular peers of one robot.
 
-    :ivar large: frames are direct, and not all robots are neighbours.
+    :ivar large: whether frames are direct and not all robots are neighbours.
     :ivar ring: the neighbours that this robot watches.
-    :ivar audience: receivers of gossip; (): all robots.
+    :ivar audience: receivers of gossip; () means all robots.
     :ivar stretch: factor for the period of repeats that go to all robots.
     """
 
@@ -92,11 +92,11 @@ class Overlay:
         self._reported = False
         self._size = len(config.robots)
         self._paid_at_ns = 0
-        # Starts anywhere, so that robots do not broadcast together.
+        # Start at a random value so that robots do not broadcast simultaneously.
         self._beats = nonce
 
     def receive(self, sender: str, message: Reachability, now_ns: int) -> None:
-        """Process what a peer says about its reception."""
+        """Process a peer's reachability report."""
         self._peers.note_isolation(sender, message.isolated, now_ns)
         if not message.searching:
             self._searchers.pop(sender, None)
@@ -104,7 +104,7 @@ class Overlay:
             self._searchers[sender] = now_ns
 
     def update(self, now_ns: int) -> None:
-        """Follow changes of the membership."""
+        """Update the ring after a membership change."""
         peers, robot = self._peers, self._config.robot
         alive = peers.alive(now_ns)
         basis = (peers.direct, alive, peers.suspects)
@@ -134,7 +134,7 @@ class Overlay:
         return size * self._size * SECOND // NEWS_BYTES_PER_SECOND
 
     def beat(self, now_ns: int) -> tuple[bool, Reachability | None]:
-        """Begin a heartbeat; returns whether all robots get it, and what goes with it."""
+        """Start a heartbeat; return whether to broadcast it, and any Reachability to attach."""
         peers, timeout_ns = self._peers, self._config.peer_timeout_ns
         if self.large and any(self._out_of_range(each, now_ns) for each in self.ring):
             self._search_until_ns = now_ns + SEARCH_TIMEOUTS * timeout_ns
@@ -161,7 +161,7 @@ class Overlay:
         silence_ns, _ = self._peers.silence(robot, now_ns)
         watched_ns, limit_ns = now_ns - self._since_ns[robot], self._config.peer_timeout_ns
         if silence_ns < 0:
-            # It was only ever known through others.
+            # This robot knows the neighbour only through gossip.
             return watched_ns > limit_ns // 2
         return robot in self._peers.certain and min(silence_ns, watched_ns) > limit_ns * 3 // 2
 

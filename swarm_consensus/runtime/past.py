@@ -1,22 +1,22 @@
 """
-How far a robot had been before it booted: what its disk says, and what the others remember.
+Compares a robot's disk at boot with what its peers remember about it.
 
-A disk that was put back to an older copy looks as sound as any. So the others tell each robot that
-listens for its name (peer_tracker.py) what they know of it: the newest boot that they heard, and
-what it had promised them (protocols/raft/promises.py). Only then does it take part.
+A disk restored from an older copy looks healthy. So while a robot probes its name
+(peer_tracker.py), its peers send what they know about it: its newest boot and its Raft promises
+(protocols/raft/promises.py). The robot takes part only after that.
 
-A robot that had been further than its disk has forgotten promises: it begins again as one that lost
-its log, with what is there put aside. One whose boots are numbered below those that others heard
-would be taken for an earlier boot of itself, as one with a new disk and a clock in the past is: it
-begins again with a number above them all.
+A robot that was further along than its disk shows has forgotten promises: it sets its data aside
+and restarts as if it had lost its log. A robot whose boot number is below one that its peers have
+seen, e.g. with a new disk and a clock in the past, would be mistaken for an earlier boot: it
+restarts with a higher number.
 
-What is remembered is in memory. Where the others were off as well nobody knows, and the robot takes
-its disk for what it is: a fork is found when the logs meet (forks.py).
+Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
+fork is detected when the logs meet (forks.py).
 
-No message is made for it, so that robots of every release bear it: one that listens passes over all
-that is said to it but `NameInUse`, and over that where it names nobody. `NameInUse` with the nonce
-of the robot that listens and no name tells the newest boot, and what follows in the same frame are
-words of the robot itself, repeated to it.
+For compatibility with every release, no new message type is used. A probing robot ignores all
+messages except `NameInUse`, and ignores that too if its name is empty. So a `NameInUse` with the
+prober's nonce and an empty name carries the newest boot, and the rest of the frame echoes the
+robot's own earlier messages.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from swarm_consensus.protocols.raft import (
 from swarm_consensus.runtime.events import BeginAgain, Notice, Output
 from swarm_consensus.runtime.peer_tracker import NameInUse
 
-# Of boots: beyond it there would be no room for the next ones.
+# Maximum boot number, which leaves room for later boots.
 INCARNATION_MAX = 2**62
 
 
@@ -43,12 +43,12 @@ def remembered(
     robot: str, nonce: int, incarnation: int, promise: Promise
 ) -> tuple[NameInUse | Message, ...]:
     """
-    Return what to tell a robot that listens for its name.
+    Return the messages that remind a probing robot of its earlier state.
 
-    :param nonce: of the boot that listens: what was recorded earlier is no answer to it.
-    :param incarnation: newest boot that was heard of it; 0: none.
-    :param promise: as `Promises.promise_of` gives it, so its vote is one for itself or for the one
-        that tells.
+    :param nonce: nonce of the probing boot, which prevents replay of earlier answers.
+    :param incarnation: newest boot seen from the robot; 0 if none was seen.
+    :param promise: result of `Promises.promise_of`, so any vote is for the robot itself or for the
+        sender.
     """
     newest = NameInUse('', incarnation, nonce)
     if not promise.term:
@@ -64,12 +64,12 @@ def remembered(
 
 class Past:
     """
-    What one boot hears of those before it.
+    Collects the peers' reports about this robot's earlier boots.
 
-    :param incarnation: of this boot.
-    :param before: number of the last boot on the disk; None: not known.
-    :param restored: what the disk gave back.
-    :ivar told: robots that have told it.
+    :param incarnation: number of this boot.
+    :param before: number of the last boot on the disk; None if unknown.
+    :param restored: state restored from the disk.
+    :ivar told: peers that have sent a report.
     """
 
     def __init__(
@@ -85,7 +85,7 @@ class Past:
         self.told: set[str] = set()
 
     def hear(self, sender: str, messages: Iterable[object]) -> None:
-        """Take in a frame of another robot; it may tell what that one remembers."""
+        """Process a peer's frame, which may contain a report about this robot."""
         fresh = False
         for message in messages:
             if isinstance(message, NameInUse):
@@ -98,7 +98,7 @@ class Past:
                 self._compare(sender, self._promise_in(sender, message))
 
     def _promise_in(self, sender: str, message: object) -> Promise:
-        """Return what this robot had promised by words of its own; nothing by those of others."""
+        """Return the promise in an echoed message of ours; an empty one for other messages."""
         if isinstance(message, (VoteRequest, VoteReply, AppendReply)):
             if message.sender == self._robot:
                 if isinstance(message, VoteReply):
@@ -122,28 +122,28 @@ class Past:
             )
 
     def _find(self, finding: str) -> None:
-        """Note what the disk lacks, unless it is known to."""
+        """Record what the disk is missing, unless the log is already marked as lost."""
         if not self._restored.hard_state.lost:
             self._finding = self._finding or finding
 
     def verdict(self) -> BeginAgain | None:
-        """Return how this robot has to begin again; None: it may take part."""
+        """Return the required restart, or None if this robot may take part."""
         if not self._finding and self._newest < self._incarnation:
             return None
         return BeginAgain(max(self._newest, self._incarnation), self._finding)
 
 
 class LossNotices:
-    """Says at the leader which robots have lost their logs, once for each loss."""
+    """Reports on the leader which robots have lost their logs, once per loss."""
 
     def __init__(self) -> None:
         self._told: tuple[str, ...] = ()
 
     def look(self, forgetful: tuple[str, ...], outputs: list[Output]) -> None:
         """
-        Tell what is new.
+        Report new losses.
 
-        :param forgetful: as of `Raft`.
+        :param forgetful: robots that have lost their logs, as given by `Raft`.
         """
         for robot in forgetful:
             if robot not in self._told:

@@ -1,23 +1,22 @@
 """
-Who is heard: when each robot was last, and whether another one bears our name.
+Tracks when each peer was last heard from, and detects duplicate robot names.
 
-A robot that is not heard here need not be gone: the membership asks others
+A robot that is silent here may still be alive: the membership asks other robots
 (membership_service.py).
 
-Every header shows whether its sender knows direct frames. A robot uses them unless it hears one
-that does not. It cannot wait for the log to say so: a large fleet that broadcasts everything
-overloads its network before it has elected a leader.
+Every header shows whether its sender supports direct frames. A robot uses them unless it hears a
+peer that does not. It cannot wait for the log to enable them: a large fleet that broadcasts
+everything overloads its network before it has elected a leader.
 
-Two robots of one name would share a vote, so a robot listens before it takes part. An active
-robot that hears its own name asked for answers at once, and so does every other robot that hears
-both, because a middleware may need seconds until the two hear each other. Of two that start
-together, or that meet after a split, the one of the earlier boot gives way: the others hear only
-the later one, whose frames make those of an earlier boot old.
+Two robots with the same name would share a vote, so a robot probes its name before taking part. An
+active robot answers a probe for its own name immediately, and so does every robot that hears both,
+because the middleware may need seconds to connect the two. If two robots start together or meet
+after a partition, the one with the earlier boot withdraws, since peers discard its frames as stale.
 
-Where the swarm has keys, only somebody who has our key can speak under our name. But frames that
-an earlier boot of ours has signed may have been recorded, so a frame of an earlier boot is nothing
-to give way to. Whoever bears the name answers our probe by its nonce, which nobody knew before.
-And of the robots that hear both, some may lie, so more than these must say so.
+If the swarm has keys, only a holder of our key can send under our name. Frames signed by our
+earlier boots may be replayed, though, so they never make this robot withdraw. The real holder of
+the name answers our probe with its unpredictable nonce. Reports from third robots count only if
+they outnumber the robots that may lie.
 """
 
 from __future__ import annotations
@@ -32,18 +31,18 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.transport.frame import DIRECT_BIT, FrameHeader
 
-# Signs of life in a peer_timeout where bytes are too few; else as many as are configured.
+# Heartbeats per peer_timeout when the byte budget is tight; otherwise the configured rate applies.
 PRESENCES_A_TIMEOUT = 3
-# One frame may be a late one of our own previous boot; a robot that is alive sends more.
+# A single frame may be a delayed one from our previous boot; a live robot sends more.
 IMPOSTOR_FRAMES = 2
-# Signs of life, and questions about them, in the time that a robot listens for its name.
+# Number of heartbeats, and of follow-up pings, during the name probe.
 PROBES = 8
 # Name probes are broadcasts. Robots that start together share a rate of one probe per
 # PROBE_SPACING_NS, as in RTCP (RFC 3550, 6.3). Each still sends at least PROBES_MIN.
 PROBE_SPACING_NS, PROBES_MIN = 20_000_000, 3
-# A robot that hears nobody at all waits so many times longer: nobody could tell it yet.
+# Probe time multiplier for a robot that has heard no peer, and so cannot have been warned yet.
 LONELY_PROBES = 4
-# Questions to whoever bears a name have numbers from here; those of reach.py are smaller.
+# First number of the pings sent to the holder of a name; reach.py uses smaller numbers.
 QUESTION_BASE = 1 << 62
 # Peer timeouts of silence after which a robot without direct frames no longer counts.
 LEGACY_TIMEOUTS = 5
@@ -52,10 +51,10 @@ LEGACY_TIMEOUTS = 5
 @value
 class Presence:
     """
-    Sign of life to all robots.
+    Heartbeat message.
 
-    :param probing: the sender is still listening whether its name is free.
-    :param standing: hash of how its subjects of the level AGREED stand; 0 where there are none.
+    :param probing: whether the sender is still checking that its name is free.
+    :param standing: hash of the state of the sender's AGREED subjects; 0 if there are none.
     """
 
     probing: bool
@@ -65,15 +64,15 @@ class Presence:
 @value
 class NameInUse:
     """
-    What a robot tells one that probes for a name, when another one speaks under it as well.
+    Notifies a probing robot that another robot already uses its name.
 
-    :param robot: the name.
-    :param incarnation: boot of the one that takes part under it.
-    :param nonce: of the one that probes, which gives way.
+    :param robot: the duplicate name.
+    :param incarnation: boot of the robot that is active under the name.
+    :param nonce: nonce of the probing robot, which must withdraw.
     """
 
     robot: str
-    # As large as anybody may write them into a header.
+    # These must hold any value that a frame header can carry.
     incarnation: Annotated[int, UNSIGNED_64]
     nonce: Annotated[int, UNSIGNED_64]
 
@@ -87,10 +86,10 @@ class _Heard:
 @dataclass(slots=True)
 class _Probe:
     """
-    A robot that listens for its name, as heard here.
+    A peer that is probing its name.
 
-    :ivar heard_ns: when it last said so.
-    :ivar ask_at_ns: when whoever else speaks under the name may be asked next.
+    :ivar heard_ns: arrival time of its last probe.
+    :ivar ask_at_ns: earliest time to ping the other robot with this name again.
     """
 
     nonce: int
@@ -100,19 +99,20 @@ class _Probe:
 
 class PeerTracker:
     """
-    The robots of the swarm as heard from here.
+    This robot's view of which peers are reachable.
 
-    :param signed: whether the swarm has keys; all frames told of here are then signed.
+    :param signed: whether the swarm has keys, in which case all frames passed in are signed.
     :param liars: how many robots may lie.
-    :ivar probing: this robot still listens for its own name.
-    :ivar presence_due_ns: when the next sign of life is to be sent.
-    :ivar certain: robots that are there by the membership, and no suspects.
+    :ivar probing: whether this robot is still probing its name.
+    :ivar presence_due_ns: time of the next heartbeat.
+    :ivar certain: robots that the membership considers alive and not suspect.
     :ivar suspects: robots that the membership suspects.
     :ivar left: robots that have left.
-    :ivar deaf: robots that are heard but receive nothing, which do not count as alive.
+    :ivar deaf: robots that send but receive nothing; they do not count as alive.
     :ivar direct: whether this robot sends direct frames.
-    :ivar addressed_by: robots that sent direct frames while this one listened for its name.
-    :ivar must_broadcast: the next sign of life goes to all: it is the first, or answers a namesake.
+    :ivar addressed_by: robots that sent direct frames while this robot was probing.
+    :ivar must_broadcast: whether the next heartbeat is a broadcast, because it is the first or
+        answers a duplicate name.
     """
 
     def __init__(
@@ -129,9 +129,9 @@ class PeerTracker:
         self._signed = signed
         self._liars = liars
         self._heard: dict[str, _Heard] = {}
-        # Counts up whenever a robot that was gone is heard, or one is forgotten.
+        # Incremented whenever an absent robot reappears or a robot is forgotten.
         self._changes = 0
-        # Who is there, until when nothing but a change changes that, and of what it was worked out.
+        # Cache of `alive`: the result, its expiry time and the inputs it was computed from.
         self._alive: tuple[str, ...] = ()
         self._alive_until_ns = -1
         self._alive_of: tuple[int, frozenset[str], frozenset[str]] | None = None
@@ -143,7 +143,7 @@ class PeerTracker:
         self.must_broadcast = True
         self.addressed_by: set[str] = set()
         self._legacy: dict[str, int] = {}
-        # When each robot first and last said that it is isolated.
+        # When each robot first and last reported being isolated.
         self._isolation: dict[str, tuple[int, int]] = {}
         self._presumed_until_ns: dict[str, int] = {}
         self._contact_ns = now_ns
@@ -161,27 +161,27 @@ class PeerTracker:
 
     @property
     def all_near(self) -> bool:
-        """Return whether each robot that swarm.yaml names was heard, or probes for its name."""
+        """Return whether every robot in swarm.yaml has been heard from or is probing."""
         return self._named <= {self._config.robot, *self._heard, *self._probes}
 
     def contact(self, now_ns: int) -> None:
-        """Note that something of the swarm is heard: from now somebody can tell us of our name."""
+        """Record contact with the swarm; the first contact starts the name probe timer."""
         self._contact_ns = now_ns
         if not self._in_contact:
             self._in_contact = True
             self._probe_until_ns = now_ns + self._config.name_probe_ns
 
     def isolated(self, now_ns: int) -> bool:
-        """Return whether nothing of the swarm was heard within the peer timeout."""
+        """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns
 
     @property
     def legacy(self) -> tuple[str, ...]:
-        """Return the robots because of which this one sends no direct frames."""
+        """Return the robots that prevent this one from sending direct frames."""
         return tuple(sorted(self._legacy)) if self._knows_direct else (self._config.robot,)
 
     def note_release(self, header: FrameHeader, now_ns: int) -> None:
-        """Note whether the sender of an authentic frame knows direct frames."""
+        """Record whether the sender of an authentic frame supports direct frames."""
         if not header.nonce & DIRECT_BIT:
             self._legacy[header.sender] = now_ns
             self.direct = False
@@ -189,18 +189,18 @@ class PeerTracker:
             self._legacy.pop(header.sender, None)
 
     def note_isolation(self, robot: str, isolated: bool, now_ns: int) -> None:
-        """Note whether a peer says that it receives nothing."""
+        """Record whether a peer reports that it receives nothing."""
         first_ns, _ = self._isolation.pop(robot, (now_ns, now_ns))
         if isolated:
             self._isolation[robot] = first_ns, now_ns
 
     def presume(self, robot: str, now_ns: int) -> None:
-        """Count a new suspect as alive for a moment, in which it can refute the suspicion."""
+        """Count a new suspect as alive briefly, so that it can refute the suspicion."""
         self._presumed_until_ns[robot] = now_ns + self._config.peer_timeout_ns // 8
         self._changes += 1
 
     def expire(self, now_ns: int) -> None:
-        """Update `direct` and `deaf`; at each tick."""
+        """Update `direct` and `deaf`; call on every tick."""
         timeout_ns = self._config.peer_timeout_ns
         if self._knows_direct and not self.direct:
             oldest_ns = now_ns - LEGACY_TIMEOUTS * timeout_ns
@@ -215,7 +215,7 @@ class PeerTracker:
             self._isolation, self.deaf = said, deaf
 
     def heard(self, robot: str, incarnation: int, now_ns: int) -> bool:
-        """Note a frame of a peer; returns whether the peer was gone until now."""
+        """Record a peer's frame and return whether the peer was absent until now."""
         heard = self._heard.get(robot)
         if heard is None:
             self._heard[robot] = _Heard(now_ns, incarnation)
@@ -230,41 +230,41 @@ class PeerTracker:
 
     def alive(self, now_ns: int) -> tuple[str, ...]:
         """
-        Return the robots that are there, and this one, sorted.
+        Return the sorted names of the live robots, including this one.
 
-        Whoever was heard here within the peer timeout is, whatever others say, unless it has left.
-        Of the others those are that the membership holds for alive; of a suspect that is silent
-        here, too, nobody should expect anything.
+        A robot heard from within the peer timeout is alive regardless of gossip, unless it has
+        left. Any other robot is alive if the membership says so; a suspect that is also silent here
+        is not.
         """
         standing = (self._changes, self.certain, self.left)
         if now_ns <= self._alive_until_ns and standing == self._alive_of:
             return self._alive
         limit = self._config.peer_timeout_ns
         peers = {robot for robot, heard in self._heard.items() if now_ns - heard.at_ns <= limit}
-        # Nobody goes before the one that was silent for longest does, and who comes is a change.
+        # The result is valid until the longest-silent peer times out; a new peer invalidates it.
         oldest_ns = min((self._heard[robot].at_ns for robot in peers), default=now_ns)
         presumed = {r: until for r, until in self._presumed_until_ns.items() if until >= now_ns}
         self._presumed_until_ns = presumed
         self._alive_until_ns = min([oldest_ns + limit, *presumed.values()])
         self._alive_of = standing
-        # A robot that hears nobody gets no news, so what the membership says is out of date.
+        # A robot that hears no peer receives no gossip, so its membership view is stale.
         if peers or not self.direct:
             peers = (peers.union(presumed) - self.left | self.certain) - self.deaf
         self._alive = tuple(sorted(peers | {self._config.robot}))
         return self._alive
 
     def named(self, robots: tuple[str, ...]) -> tuple[str, ...]:
-        """Return those of some robots that swarm.yaml names."""
+        """Return the subset of `robots` that is listed in swarm.yaml."""
         if not self._config.open_membership:
             return robots
         return tuple(robot for robot in robots if robot in self._named)
 
     def named_alive(self, now_ns: int) -> tuple[str, ...]:
-        """Return the robots that are there and that swarm.yaml names."""
+        """Return the live robots that are listed in swarm.yaml."""
         return self.named(self.alive(now_ns))
 
     def heard_since(self, since_ns: int) -> Iterator[tuple[str, int, int]]:
-        """Return (robot, incarnation, time in ns) of all that were heard after a time."""
+        """Return (robot, incarnation, time in ns) of the peers heard from after `since_ns`."""
         return (
             (robot, heard.incarnation, heard.at_ns)
             for robot, heard in self._heard.items()
@@ -272,7 +272,7 @@ class PeerTracker:
         )
 
     def forget(self, robot: str) -> None:
-        """Keep nothing of a robot that is long gone."""
+        """Discard the state of a long-departed robot."""
         if self._heard.pop(robot, None) is not None:
             self._changes += 1
 
@@ -283,15 +283,15 @@ class PeerTracker:
 
     def presence_due(self, now_ns: int, standing: int, pressure: float = 0.0) -> Presence | None:
         """
-        Return the sign of life to send now, if it is time.
+        Return the heartbeat to send, if one is due.
 
         :param standing: see `Presence`.
-        :param pressure: 0.0..1.0, how hard it presses that there are too few bytes; signs of life
-            then come more seldom, but never so that the others miss this robot.
+        :param pressure: byte budget pressure, 0.0..1.0; it slows the heartbeats, but never enough
+            for peers to time out.
         """
         if now_ns < self.presence_due_ns:
             return None
-        # While probing, often enough that both sides hear each other within the probe.
+        # While probing, send often enough for both sides to hear each other within the probe time.
         period = self._config.presence_period_ns
         if pressure:
             seldom = max(period, self._config.peer_timeout_ns // PRESENCES_A_TIMEOUT)
@@ -304,7 +304,7 @@ class PeerTracker:
         return Presence(self.probing, standing)
 
     def _probe_turn(self, period_ns: int, now_ns: int) -> bool:
-        """Return whether a probe may leave, given how many other robots probe."""
+        """Return whether a probe may be sent, given how many other robots are probing."""
         # Jitter of 0.5 to 1.5, taken from the nonce, keeps robots from probing at the same time.
         interval_ns = len(self._probes) * PROBE_SPACING_NS * (50 + self._boot[1] % 100) // 100
         if self._probes_sent and interval_ns > period_ns and now_ns < self._probed_ns + interval_ns:
@@ -319,10 +319,10 @@ class PeerTracker:
 
     def probe_ended(self, now_ns: int, told: Set[str] = frozenset()) -> bool:
         """
-        Return True once, when the name was found free and the robot takes part from now.
+        Return True once, when the name is found to be free and the robot becomes active.
 
-        :param told: robots that have told this one how far it had been (past.py). Where any has,
-            there is more time for the others that are heard.
+        :param told: peers that have reported this robot's earlier state (past.py). If any has, the
+            other reachable peers get extra time.
         """
         if not self.probing or now_ns < self._probe_until_ns:
             return False
@@ -337,7 +337,7 @@ class PeerTracker:
         return True
 
     def probe_heard(self, header: FrameHeader, now_ns: int) -> None:
-        """Note that somebody probes whether a peer's name is free."""
+        """Record a probe for a peer's name."""
         probe = self._probes.get(header.sender)
         if probe is None or probe.nonce != header.nonce:
             self._probes[header.sender] = _Probe(header.nonce, now_ns)
@@ -348,14 +348,14 @@ class PeerTracker:
         self, header: FrameHeader, messages: Iterable[object], now_ns: int
     ) -> NameInUse | Ping | None:
         """
-        Return what to say when a name is heard that another robot probes for.
+        Return the message to send when a frame uses a name that another robot is probing.
 
-        At first it is a question to whoever speaks under the name, and after the answer it is what
-        the one that probes has to know. Frames of a robot that was rebooted may come when its next
-        boot probes already, late by a link that was clogged; but only a robot that runs answers.
+        First ping the robot that uses the name, and notify the prober only after the reply. A
+        congested link may deliver a rebooted robot's old frames while its next boot is probing, but
+        only a running robot replies.
 
-        :param header: of a frame under the name, after the probe.
-        :param messages: those in the frame.
+        :param header: header of a frame received under the name after the probe.
+        :param messages: messages in that frame.
         """
         if not self._probes:
             return None
@@ -376,10 +376,10 @@ class PeerTracker:
 
     def told_in_use(self, told: NameInUse, teller: str) -> bool:
         """
-        Take note that our name is in use.
+        Record a report that our name is in use.
 
-        :param teller: robot that says so; our own name where it is the one that bears it.
-        :returns: whether this robot gives way.
+        :param teller: the reporting robot; our own name if it is the holder of the name.
+        :returns: whether this robot must withdraw.
         """
         if self.probing and (told.robot, told.nonce) == (self._config.robot, self._boot[1]):
             self._told_in_use += 1
@@ -388,7 +388,7 @@ class PeerTracker:
         return self._told_in_use >= IMPOSTOR_FRAMES and believed
 
     def answer(self, header: FrameHeader, their_presence: Presence | None) -> NameInUse | None:
-        """Return what is to be told to a robot that probes for our name, where we bear it."""
+        """Return the reply to a robot that is probing the name we hold."""
         if self.probing or not self._signed:
             return None
         if their_presence is None or not their_presence.probing:
@@ -397,17 +397,17 @@ class PeerTracker:
 
     def impostor(self, header: FrameHeader, their_presence: Presence | None, now_ns: int) -> bool:
         """
-        Take note of a frame under our name by another robot.
+        Record a frame that another robot sent under our name.
 
-        :param their_presence: the sign of life in the frame, where there is one.
-        :returns: whether this robot is the one to give way.
+        :param their_presence: the heartbeat in the frame, if any.
+        :returns: whether this robot must withdraw.
         """
         seen = self._impostor_sequences.setdefault(header.nonce, set())
         if len(self._impostor_sequences) > 64:
             self._impostor_sequences = {header.nonce: seen}
         seen.add(header.sequence)
         if not self.probing:
-            # Answer a probe at once: the newcomer is to hear us before its probe ends.
+            # Answer a probe immediately so that the newcomer hears us before its probe ends.
             self.presence_due_ns = now_ns
             self.must_broadcast = True
         if len(seen) < IMPOSTOR_FRAMES:

@@ -1,4 +1,4 @@
-"""What a robot's runtime needs from its surroundings, beside `storage.Storage`."""
+"""Interfaces that a runtime needs from its environment, besides `storage.Storage`."""
 
 from __future__ import annotations
 
@@ -10,27 +10,27 @@ from swarm_consensus.transport.frame import Frame
 
 
 class Clock(Protocol):
-    """Time that never runs backward; simulated time where the swarm uses it."""
+    """Monotonic clock; gives simulated time if the swarm uses it."""
 
     def now_ns(self) -> int:
         """Return the time in nanoseconds since an arbitrary origin."""
 
 
 class Transport(Protocol):
-    """The way to the other robots; may lose, repeat, delay and reorder."""
+    """Transport to the other robots; may lose, duplicate, delay and reorder frames."""
 
     def send(self, frames: Sequence[Frame]) -> None:
-        """Hand frames over; returns without waiting for anybody to receive them."""
+        """Send frames without waiting for delivery."""
 
 
 class Inbox(Protocol):
-    """Where the thread of a runtime sleeps, and where it finds the frames of the others."""
+    """Source of incoming frames, on which the runtime thread sleeps."""
 
     def wait(self, timeout_s: float) -> None:
-        """Sleep until a frame is there, `wake` is or was called, or the time is over."""
+        """Sleep until a frame arrives, `wake` is or was called, or the timeout expires."""
 
     def wake(self) -> None:
-        """End the wait under way, or else the next one; from any thread."""
+        """Interrupt the current or the next wait; callable from any thread."""
 
     def take(self, count_max: int) -> list[Arrival]:
-        """Return frames that are there, most urgent first; never waits."""
+        """Return the available frames, most urgent first; never blocks."""

@@ -1,10 +1,9 @@
 """
-The one way of all features' commands into the log, and of their outcomes back to who waits.
+Proposes all features' commands to the log and returns the outcomes to the callers.
 
-A feature checks a request and hands it in with the kind of its command. Here it gets its request
-id, is encoded and proposed, and is answered once the log has it, or is known not to take it. A
-request that comes again while it is under way joins the first one; one that the log holds already
-is answered from there.
+A feature validates a request and submits it with its command kind. This module assigns the request
+id, encodes and proposes the command, and responds once it is committed or has failed. A duplicate
+of an in-flight request joins the original; a duplicate of a committed one gets the stored outcome.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ from swarm_consensus.runtime.wire import format_of
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import EncodeError
 
-# Requests of one kind that wait at this robot; one more is refused.
+# Maximum number of pending requests of one kind; further requests are refused.
 WAITING_MAX = 4096
 
 ID_USED = 'the request id was used for another kind of request; give each request its own'
@@ -38,13 +37,12 @@ NOT_ALL_KNOW = (
 )
 TOO_MANY_WAIT = 'too many requests wait at this robot; try again later'
 
-# Called once with what a command of this robot's own did; None: it is not known, or it was not
-# done.
+# Called once with the outcome of an internal command; None if it failed or the outcome is unknown.
 Ended = Callable[[Outcome | None], None]
 
 
 class Request(Protocol):
-    """What a user asks to be done by a command; the answer bears its key."""
+    """A user's request for a command; the response carries its key."""
 
     @property
     def key(self) -> Any: ...  # noqa: D102
@@ -58,40 +56,40 @@ class Request(Protocol):
 
 class CommandKind(Protocol):
     """
-    The commands of one feature, and how those who asked for them are answered.
+    Builds a feature's commands and the responses to them.
 
-    Requests have a key, by which an answer finds who waits; it may be more than a number.
+    A request's key, which need not be a number, routes the response to the caller.
     """
 
     @property
     def applied_as_made(self) -> bool:
         """
-        Return whether this robot applies a command as it was made, not decoded from its entry.
+        Return whether the proposer applies the original command without decoding its entry.
 
-        That is faster, and needs operations that decoding does not change.
+        This is faster, but requires operations that survive encoding and decoding unchanged.
         """
 
     @property
     def command(self) -> Callable[[str, Any, int, int], AnyCommand]:
-        """Make a command of request id, operation, lowest id still open, and applied index."""
+        """Create a command from request id, operation, lowest pending id and applied index."""
 
     def answer(self, key: Any, outcome: Outcome, now_ns: int) -> Output:
-        """Return the answer to a request whose command was applied."""
+        """Return the response to a request whose command was applied."""
 
     def refuse(self, key: Any, status: Status, reason: str, now_ns: int) -> Output:
-        """Return the answer to a request whose command is not in the log, or may not be."""
+        """Return the response to a request whose command failed or has an unknown outcome."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
 class OperationKind:
     """
-    The commands of a feature that answers with a status, a reason and what came of the operation.
+    Command kind for a feature whose responses have a status, a reason and an outcome.
 
     :param command: see `CommandKind`.
-    :param response: makes an answer of key, status, reason and outcome.
-    :param outcome: type of what comes of these commands.
-    :param done: status of an outcome by which the operation was done.
-    :param reasons: why it was not, by the other statuses.
+    :param response: creates a response from key, status, reason and outcome.
+    :param outcome: outcome type of these commands.
+    :param done: outcome status that means success.
+    :param reasons: failure reason for each of the other statuses.
     :param applied_as_made: see `CommandKind`.
     """
 
@@ -103,7 +101,7 @@ class OperationKind:
     applied_as_made: bool = False
 
     def answer(self, key: int, outcome: Outcome, now_ns: int) -> Output:
-        """Return the answer to a request whose command was applied."""
+        """Return the response to a request whose command was applied."""
         if not isinstance(outcome, self.outcome):
             return self.response(key, Status.REFUSED, ID_USED, None)
         status = outcome.status
@@ -112,18 +110,18 @@ class OperationKind:
         return self.response(key, Status.REFUSED, self.reasons[status], outcome)
 
     def refuse(self, key: int, status: Status, reason: str, now_ns: int) -> Output:
-        """Return the answer to a request whose command is not in the log, or may not be."""
+        """Return the response to a request whose command failed or has an unknown outcome."""
         return self.response(key, status, reason, None)
 
 
 @value
 class _Waiting:
     """
-    A command that is under way.
+    An in-flight command.
 
-    :ivar data: of its entry in the log.
-    :ivar keys: of the requests that it answers.
-    :ivar ended: where it is of this robot's own.
+    :ivar data: payload of the log entry.
+    :ivar keys: keys of the requests that wait for the command.
+    :ivar ended: completion callback, if the command is internal.
     """
 
     kind: CommandKind
@@ -134,12 +132,13 @@ class _Waiting:
 
 class Proposals:
     """
-    The commands of one robot that are under way.
+    The in-flight commands of one robot.
 
-    :param request_ids: of this robot's own proposals.
-    :param refusal_reason: returns why this robot takes no commands now; '' if it does.
-    :param commands: writes them as they stand in the log.
-    :ivar made: how many were proposed since the boot.
+    :param request_ids: id generator for this robot's own proposals.
+    :param refusal_reason: returns why this robot currently refuses commands, or '' if it accepts
+        them.
+    :param commands: codec for the commands in the log.
+    :ivar made: number of commands proposed since boot.
     """
 
     def __init__(
@@ -158,28 +157,28 @@ class Proposals:
         self._refusal_reason = refusal_reason
         self._codec = commands
         self._waiting: dict[str, _Waiting] = {}
-        # Requests of users that wait, by their kind.
+        # Number of pending user requests, by kind.
         self._users: defaultdict[CommandKind, int] = defaultdict(int)
         self._commands: dict[bytes, AnyCommand] = {}
         self.made = 0
 
     @property
     def any(self) -> bool:
-        """Return whether anything is under way."""
+        """Return whether any command is in flight."""
         return bool(self._waiting)
 
     @property
     def under_way(self) -> KeysView[str]:
-        """Return the request ids of what is under way, as they are at any time."""
+        """Return a live view of the request ids of the in-flight commands."""
         return self._waiting.keys()
 
     @property
     def commands(self) -> Mapping[bytes, AnyCommand]:
-        """Return commands that need not be decoded, by the data of their entries, at any time."""
+        """Return a live view of the commands that need no decoding, keyed by entry payload."""
         return self._commands
 
     def users(self, kind: CommandKind) -> int:
-        """Return how many commands of a kind users wait for."""
+        """Return the number of pending user commands of a kind."""
         return self._users[kind]
 
     # -- into the log -----------------------------------------------------------------------------
@@ -193,9 +192,9 @@ class Proposals:
         refusal_reason: str = '',
     ) -> None:
         """
-        Take in what a user asks for, or answer it at once.
+        Propose a user's request, or respond to it immediately.
 
-        :param refusal_reason: why the feature does not take it; '' if it does.
+        :param refusal_reason: why the feature refuses the request; '' if it accepts it.
         """
         refusal_reason = refusal_reason or self._refusal_reason()
         if not refusal_reason:
@@ -208,7 +207,7 @@ class Proposals:
             return
         request_id = request.request_id
         if request_id:
-            # The log would not take again what it holds already.
+            # The log would not apply a duplicate, so return the stored outcome.
             before = self._state.outcome(request_id)
             if before is not None:
                 outputs.append(kind.answer(request.key, before, now_ns))
@@ -233,10 +232,10 @@ class Proposals:
         self, kind: CommandKind, operation: object, ended: Ended, timeout_ns: int = 0
     ) -> None:
         """
-        Propose an operation of this robot's own.
+        Propose an internal operation.
 
-        :param timeout_ns: 0: `proposal_timeout` of the settings.
-        :raises EncodeError: it is out of its bounds.
+        :param timeout_ns: timeout; 0 uses the configured `proposal_timeout`.
+        :raises EncodeError: if the operation exceeds its limits.
         """
         timeout_ns = timeout_ns or self._config.proposal_timeout_ns
         self._propose(kind, operation, '', timeout_ns, [], ended)
@@ -273,7 +272,7 @@ class Proposals:
     def applied(
         self, request_id: str, outcome: Outcome, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Answer those who wait for a command that was applied."""
+        """Respond to the callers waiting for an applied command."""
         waiting = self._end(request_id)
         if waiting is not None:
             for key in waiting.keys:
@@ -284,7 +283,7 @@ class Proposals:
     def failed(
         self, request_id: str, status: Status, reason: str, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Answer those who wait for a command that did not get into the log, or may not."""
+        """Respond to the callers of a command that failed or has an unknown outcome."""
         waiting = self._end(request_id)
         if waiting is not None:
             for key in waiting.keys:
@@ -293,7 +292,7 @@ class Proposals:
                 waiting.ended(None)
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Note that the state came by a snapshot: those who wait for what it holds are answered."""
+        """Respond to the pending requests whose outcomes are in an installed snapshot."""
         for request_id in tuple(self._waiting):
             outcome = self._state.outcome(request_id)
             if outcome is not None:

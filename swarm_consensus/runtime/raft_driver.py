@@ -1,7 +1,7 @@
 """
-What Raft wants done: made durable, sent, applied, and those told who wait for it.
+Executes Raft's effects: persist, send, apply and notify the callers.
 
-The order is that of protocols/raft/effects.py. Nothing of the log happens while the disk is full.
+The order is defined in protocols/raft/effects.py. The log is paused while the disk is full.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ from swarm_consensus.storage import StorageFull
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import TrafficClass
 
-# To look a member up in its Enum takes as long as the rest of the line, and each entry passes here.
+# Enum member lookup is relatively slow, and this code runs for every entry.
 _COMMAND = EntryKind.COMMAND
 _COMMITTED = Outcome.COMMITTED
 _LEADER = Role.LEADER
@@ -55,10 +55,10 @@ REFUSALS = {
 
 class RaftDriver:
     """
-    The work of one robot on its log.
+    Drives the Raft log of one robot.
 
-    :param features: of this robot; they hear what the log does.
-    :ivar outdated: why this release cannot apply the log any further; '' while it can.
+    :param features: this robot's features, which are notified of log events.
+    :ivar outdated: why this release cannot apply further entries; '' while it can.
     """
 
     def __init__(
@@ -98,32 +98,32 @@ class RaftDriver:
         self._caught_up = [feature.caught_up for feature in with_own('caught_up', features)]
         self._formats = formats
         self.outdated = formats.outdated
-        # Views of what is waited for there, as it is at any time: mostly nobody waits for an entry,
-        # so it costs less to look than to call.
+        # Live views of the pending requests. Most entries have no local caller, so a lookup is
+        # cheaper than a call.
         self._under_way = core.raft.under_way
         self._in_flight = core.deciding.in_flight
         self._proposed = core.proposals.under_way
         self._commands = core.proposals.commands
-        # Work whose write found the disk full: nothing else of the log happens before it.
+        # Effects whose write failed on a full disk; the log is blocked until it succeeds.
         self._held: Effects | None = None
         self._missed_ticks = 0
-        # A lease of the leader ends by its ticks, so none may be left out.
+        # A leader lease expires by ticks, so no tick may be skipped.
         self._leases = core.config.clock_drift_percent >= 0
-        # Data applied since the latest snapshot.
+        # Bytes applied since the latest snapshot.
         self._applied_bytes = 0
 
     @property
     def held(self) -> bool:
-        """Return whether the disk is full and the log stands still."""
+        """Return whether the log is paused because the disk is full."""
         return self._held is not None
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
-        Let ticks pass for Raft.
+        Advance Raft's clock.
 
-        :param ticks_max: most that may pass at once. After a stall (a suspended laptop, a blocked
-            disk) the messages that came meanwhile are still unread: letting all the time pass
-            would call an election for nothing. Leases end by ticks, so with them all pass.
+        :param ticks_max: maximum ticks to apply at once. After a stall (a suspended laptop, a
+            blocked disk), messages are still unread, and applying all ticks would trigger a
+            needless election. Ignored with leases, which expire by ticks.
         """
         if self._held is not None:
             self._missed_ticks += ticks
@@ -133,17 +133,17 @@ class RaftDriver:
         self._raft.pass_time(ticks if self._leases else min(ticks, ticks_max))
 
     def _let_missed_time_pass(self) -> None:
-        """Give Raft the ticks of a full disk, where leases end by them; else an election waits."""
+        """With leases, give Raft the ticks missed during a full disk; otherwise drop them."""
         missed, self._missed_ticks = self._missed_ticks, 0
         if self._leases:
             self._raft.pass_time(missed)
 
     def move_time(self, now_ns: int) -> bool:
-        """Move committed time, where this robot leads; returns whether it did."""
+        """Advance committed time if this robot is the leader; return whether it did."""
         leases = self._state.keyvalue.leases
         term = self._raft.term if self._raft.role is _LEADER else 0
         clock = self._lease_clock
-        # Only the leader counts, so the others need not ask.
+        # Only the leader measures time, so followers skip the check.
         needed = term > 0 and self._is_time_needed()
         elapsed_ms = clock.poll(now_ns, term, needed, leases.time_index)
         if not elapsed_ms or self._held is not None:
@@ -155,14 +155,14 @@ class RaftDriver:
         return True
 
     def _is_time_needed(self) -> bool:
-        """Return whether something replicated ends by time; only an entry can change that."""
+        """Return whether replicated state can expire; only a log entry can change that."""
         if self._asked_index != self._state.index:
             self._asked_index = self._state.index
             self._time_needed = any(map(call, self._needs_time))
         return self._time_needed
 
     def carry_out(self, now_ns: int, outputs: list[Output]) -> None:
-        """Carry out what Raft wants, in the order that protocols/raft/effects.py asks for."""
+        """Execute Raft's effects in the order required by protocols/raft/effects.py."""
         sender = self._sender
         while True:
             if sender.budgeted:
@@ -175,7 +175,7 @@ class RaftDriver:
                     self._sender.offer_raft(send)
             self._storage.note_committed(self._raft.commit_index)
             if effects.persist is not None:
-                # A leader's appends travel while its own disk works.
+                # The leader sends its appends in parallel with its own disk write.
                 self._sender.send()
                 try:
                     self._storage.write(effects.persist)
@@ -193,7 +193,7 @@ class RaftDriver:
             for send in effects.send_after:
                 self._sender.offer(send.message, send.to)
             if effects.send_after:
-                # Who waits for the answer need not wait until all is applied here.
+                # Send replies before applying entries, so that peers do not wait for that.
                 self._sender.send()
             if effects.install is not None:
                 self._install(effects.install, now_ns, outputs)
@@ -213,7 +213,7 @@ class RaftDriver:
                 note(changed, outputs)
 
     def _read_ended(self, read: ReadResult, outputs: list[Output]) -> None:
-        """Tell those who wait for a read of the log, whoever it is."""
+        """Notify all features of the result of a log read."""
         if read.reason is Refusal.NONE:
             for feature in self._features:
                 feature.read_confirmed(read.request_id, read.index)
@@ -223,7 +223,7 @@ class RaftDriver:
             feature.read_failed(read.request_id, status, reason, outputs)
 
     def _take_snapshot(self, outputs: list[Output]) -> None:
-        """Put the state in the place of the log."""
+        """Compact the log into a snapshot."""
         self._applied_bytes = 0
         data = encode_state(self._state)
         if len(data) > SNAPSHOT_BYTES_MAX:
@@ -238,7 +238,7 @@ class RaftDriver:
         self._raft.snapshot(self._state.index, data)
 
     def _install(self, snapshot: Snapshot, now_ns: int, outputs: list[Output]) -> None:
-        """Take over the state that another robot sent, and tell what came with it."""
+        """Install a snapshot from a peer and report the resulting changes."""
         before = dict(self._state.ledger.in_force)
         restore_state(self._state, snapshot.data)
         self.outdated = self._formats.outdated
@@ -259,15 +259,15 @@ class RaftDriver:
 
     def _continues(self, entries: Sequence[Entry], data: bytes) -> bool:
         """
-        Return whether a snapshot can be of the log that was committed here, further on.
+        Return whether a snapshot can be a continuation of the locally committed log.
 
-        :param entries: committed in an earlier boot, and not applied in this one yet.
+        :param entries: entries committed in an earlier boot and not yet applied in this one.
         """
         state = ReplicatedState(self._state.types)
         if self._state.index:
             state.restore(self._state.image())
         for entry in entries:
-            # What is unreadable is told of when it is applied.
+            # Unreadable entries are reported later, when they are applied.
             command = self._read(entry, state.format, []) if entry.kind is _COMMAND else None
             state.apply(entry.index, entry.term, entry.data, command)
         return continues(data, state)
@@ -277,9 +277,9 @@ class RaftDriver:
     def _apply_all(
         self, entries: Sequence[Entry], now_ns: int, outputs: list[Output]
     ) -> list[Event]:
-        """Apply entries, and take the snapshots that are due; returns the changes of keys."""
-        # At the same entries on all robots: a robot that is sent one can then go on with the
-        # pieces of another leader.
+        """Apply entries, take any due snapshots and return the key changes."""
+        # All robots snapshot at the same entries, so a transfer can resume with another leader's
+        # chunks.
         every, bytes_max = self._config.snapshot_entries, self._config.snapshot_log_bytes
         state, known = self._state, self._commands
         changed: list[Event] = []
@@ -302,7 +302,7 @@ class RaftDriver:
         return changed
 
     def _tell(self, entry: Entry, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Tell those who wait for an entry, and the features, what it did."""
+        """Report the outcome of an entry to its callers and to the features."""
         request_id, outcome = applied.request_id, applied.outcome
         if request_id in self._under_way:
             self._raft.settle(request_id, entry.index, entry.term)
@@ -314,21 +314,21 @@ class RaftDriver:
             if request_id in self._proposed:
                 self._proposals.applied(request_id, outcome, now_ns, outputs)
         elif applied.fresh:
-            # It has moved committed time.
+            # The entry advanced committed time.
             self._lease_clock.applied(request_id, entry.index, entry.term)
         if not isinstance(outcome, Result):
             for note in self._applied:
                 note(applied, now_ns, outputs)
 
     def _decided(self, decision: Decision, now_ns: int, outputs: list[Output]) -> None:
-        """Tell of a decision from the log, with the latency as seen here."""
+        """Publish a decision from the log, with the locally measured latency."""
         decision = self._deciding.applied(decision, now_ns)
         outputs.append(DecisionMade(decision))
         self._requests.decided(decision, outputs)
 
     def _read(self, entry: Entry, in_force: int, outputs: list[Output]) -> AnyCommand | None:
         """
-        Return the command of an entry; None: there is none that all robots read alike.
+        Decode an entry's command; return None unless all robots can decode it identically.
 
         :param in_force: the newest format that may be used.
         """
@@ -340,7 +340,7 @@ class RaftDriver:
             if in_force >= NEWEST_FORMAT or format_of(command) <= in_force:
                 return command
             reason = f'{type(command).__name__} is of a format that is not in force'
-        # A broken leader wrote it: every robot, of whatever release, passes over it alike.
+        # A faulty leader wrote this entry; every robot skips it, regardless of release.
         outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
         return None
 
@@ -348,7 +348,7 @@ class RaftDriver:
         self._request_ids.ended(result.request_id)
         self._lease_clock.ended(result.request_id)
         if result.outcome is _COMMITTED:
-            # Answered when its entry was applied, which was before this.
+            # The caller was already answered when the entry was applied.
             return
         if result.outcome is Outcome.UNKNOWN:
             status = Status.UNKNOWN

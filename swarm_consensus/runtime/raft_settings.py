@@ -1,4 +1,4 @@
-"""How the settings of a robot become those of its Raft."""
+"""Derives the Raft configuration from a robot's settings."""
 
 from __future__ import annotations
 
@@ -7,25 +7,26 @@ from dataclasses import replace
 from swarm_consensus.protocols.raft import RaftConfig
 from swarm_consensus.runtime.config import RuntimeConfig
 
-# Bytes of a frame that are kept free beside the entries of an append.
+# Bytes of a frame reserved in addition to the entries of an append.
 FRAME_OVERHEAD_BYTES = 1_000
-# What a command holds beside its value: names, ids, voters.
+# Size of a command, excluding its value: names, ids and voters.
 COMMAND_OVERHEAD_BYTES = 8_000
-# Largest state that travels to a robot that was away; it is held in memory as a whole.
+# Maximum size of a snapshot sent to a lagging robot; it is held entirely in memory.
 SNAPSHOT_BYTES_MAX = 64 << 20
-# Under a byte budget: parts of a second that an append and a piece of a snapshot take, and what is
-# not committed yet, which is how long a proposal may wait; and appends under way to one robot.
+# Limits under a byte budget: appends and snapshot chunks per second; uncommitted data in ms of
+# budget, which bounds a proposal's wait; and in-flight appends per robot.
 BUDGET_APPENDS_A_SECOND = 20
 BUDGET_PIECES_A_SECOND = 20
 BUDGET_UNCOMMITTED_MS = 500
 BUDGET_INFLIGHT_APPENDS = 16
 PIECE_BYTES_MIN = 1_000
-# Part of an election timeout in which a robot that founds the log waits to hear of an older one.
+# A robot that bootstraps the log first listens for an older one, for 1/FOUNDING_PART of an election
+# timeout.
 FOUNDING_PART = 3
 
 
 def raft_config(config: RuntimeConfig) -> RaftConfig:
-    """Return the settings of Raft."""
+    """Return the Raft configuration."""
     settings = _raft_config(config)
     rate = config.rate_per_peer
     if not rate:
@@ -52,7 +53,7 @@ def _raft_config(config: RuntimeConfig) -> RaftConfig:
         election_ticks=config.election_ticks,
         heartbeat_ticks=config.heartbeat_ticks,
         append_bytes_max=config.frame_bytes_max - FRAME_OVERHEAD_BYTES,
-        # The rest is for the membership, which each piece of a snapshot names.
+        # The other half is for the membership, which each snapshot chunk includes.
         snapshot_chunk_bytes=config.frame_bytes_max // 2,
         entry_bytes_max=config.value_bytes_max + COMMAND_OVERHEAD_BYTES,
         proposal_ticks=max(1, config.proposal_timeout_ns // config.tick_ns),
@@ -63,6 +64,6 @@ def _raft_config(config: RuntimeConfig) -> RaftConfig:
         clock_drift_percent=config.clock_drift_percent,
         trailing_entries=config.trailing_entries,
         snapshot_bytes_max=SNAPSHOT_BYTES_MAX,
-        # A guest founds nothing, and waits for nobody.
+        # A guest never bootstraps the log, so it need not wait.
         founding_ticks=0 if config.guest else config.election_ticks // FOUNDING_PART,
     )

@@ -1,17 +1,17 @@
 """
-Whether another robot would reach more of the swarm than the leader does.
+Transfers leadership to a robot that reaches more of the swarm than the leader.
 
-Raft needs the leader to reach each robot itself: where one link is missing, the robot behind it
-gets no log and cannot write, though a third robot hears both. So a leader that misses the answers
-of robots which the membership knows to be alive asks the voters that could take over whom they
-reach, and hands leadership to one that reaches more. Each such handover reaches more robots than
-the one before, so leadership comes to rest; where nobody reaches more, it stays.
+Raft needs a direct link from the leader to each robot: without one, a robot gets no log and cannot
+write, even if a third robot hears both. So a leader that gets no replies from robots that the
+membership considers alive asks the eligible voters which robots they reach, and transfers
+leadership to one that reaches more. Each transfer increases the leader's reach, so the process
+terminates.
 
-The questions are those of the membership (SWIM's ping-req): who is asked pings the others and
-passes their answers on, which shows that frames go all the way there and back.
+The survey uses the membership's messages (SWIM's ping-req): the voter pings the other robots and
+forwards their replies, which proves that the links work in both directions.
 
-A robot of higher rank takes leadership over only where it reaches as many as the leader does, or
-the two would pass it to and fro.
+A robot of higher priority takes over only if it reaches as many robots as the leader; otherwise
+leadership would oscillate.
 """
 
 from __future__ import annotations
@@ -32,25 +32,26 @@ from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
-# Election timeouts without an answer after which a follower counts as missed. Each has several
-# heartbeats, so mere loss does not come so far.
+# Election timeouts without a reply after which a follower counts as unreachable. Each spans several
+# heartbeats, so ordinary packet loss does not trigger it.
 SILENT_TIMEOUTS = 3
-# How often the voters are asked about whom they did not reach yet: under loss an answer is rare.
+# Maximum number of survey rounds; on lossy links, few replies arrive per round.
 ROUNDS_MAX = 10
-# Election timeouts until a question that came to nothing is asked again; twice as many each time.
+# Election timeouts before an unsuccessful survey is repeated; doubles each time.
 PAUSE_TIMEOUTS = 8
 PAUSE_TIMEOUTS_MAX = 128
-# Questions of the membership itself have smaller numbers (protocols/gossip/swim/probes.py).
+# The membership's own probes have smaller numbers (protocols/gossip/swim/probes.py).
 NUMBER_BASE = 1 << 40
 
 
 @dataclass(slots=True)
 class _Survey:
     """
-    What voters say whom they reach.
+    Survey of which robots each voter can reach.
 
-    :ivar missed: robots that the leader misses; none where it is asked whether an heir may lead.
-    :ivar reached: by each voter that was asked: the robots that answered it.
+    :ivar missed: robots that the leader cannot reach; empty if the survey checks a higher-priority
+        successor.
+    :ivar reached: for each surveyed voter, the robots that replied to it.
     """
 
     number: int
@@ -62,10 +63,10 @@ class _Survey:
 
 class _Pauses:
     """
-    When a question about a robot may be asked again: later each time, until it is long not asked.
+    Per-robot exponential backoff between surveys, reset after a long idle period.
 
-    :param least_ns: from the first question to the second.
-    :param most_ns: longest time between two.
+    :param least_ns: initial delay.
+    :param most_ns: maximum delay.
     """
 
     def __init__(self, least_ns: int, most_ns: int) -> None:
@@ -75,26 +76,26 @@ class _Pauses:
         self._pauses: dict[str, tuple[int, int]] = {}
 
     def over(self, robot: str, now_ns: int) -> bool:
-        """Return whether a question about a robot may be asked."""
+        """Return whether the backoff for a robot has elapsed."""
         return robot not in self._pauses or now_ns >= self._pauses[robot][0]
 
     def begin(self, robot: str, now_ns: int) -> None:
-        """Take note that it is asked."""
+        """Start the next backoff for a robot."""
         until_ns, length_ns = self._pauses.get(robot, (now_ns, 0))
         length_ns = min(2 * length_ns, self._most_ns) if now_ns - until_ns < length_ns else 0
         length_ns = max(length_ns, self._least_ns)
         self._pauses[robot] = now_ns + length_ns, length_ns
 
     def clear(self) -> None:
-        """Forget all."""
+        """Reset all backoffs."""
         self._pauses.clear()
 
 
 class Reach:
     """
-    The care of one leader for robots that it does not reach.
+    The leader's handling of robots that it cannot reach.
 
-    :param number: where the numbers of questions begin: an answer to an earlier boot is none to us.
+    :param number: first probe number, so that replies to an earlier boot are ignored.
     :param send: sends a message to robots.
     """
 
@@ -120,12 +121,12 @@ class Reach:
         pauses_ns = PAUSE_TIMEOUTS * self._timeout_ns, PAUSE_TIMEOUTS_MAX * self._timeout_ns
         self._missed_pauses = _Pauses(*pauses_ns)
         self._heir_pauses = _Pauses(*pauses_ns)
-        # A robot of higher rank that was found to reach as many as this one, and when.
+        # A higher-priority robot found to reach as many robots as this one, and when.
         self._fit_heir = ('', 0)
         raft.ask_before_handover(self._may_succeed)
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
-        """Ask, and hand leadership over where another robot reaches more; with each tick."""
+        """Run the survey and transfer leadership if warranted; call on every tick."""
         self._now_ns = now_ns
         if self._raft.role is not Role.LEADER:
             if self._leads:
@@ -142,7 +143,7 @@ class Reach:
             self._judge(self._survey, outputs)
 
     def receive(self, sender: str, message: Message) -> bool:
-        """Take in an answer; returns whether it is one to a question that was asked here."""
+        """Process a reply and return whether it belongs to a survey."""
         if not isinstance(message, (Ack, Nack)) or message.number < NUMBER_BASE:
             return False
         survey = self._survey
@@ -152,10 +153,10 @@ class Reach:
                 reached[message.robot] = None
         return True
 
-    # -- the questions ----------------------------------------------------------------------------
+    # -- surveys -----------------------------------------------------------------------------------
 
     def _missed(self) -> list[str]:
-        """Return the robots that are there and do not answer this leader."""
+        """Return the live robots that do not reply to this leader."""
         silent = self._raft.silent(self._silent_ticks)
         alive = self._members.alive(self._now_ns) if silent else ()
         return [robot for robot in silent if robot in alive]
@@ -171,7 +172,7 @@ class Reach:
             self._begin(missed, voters)
 
     def _may_succeed(self, heir: str) -> bool:
-        """Return whether a robot of higher rank is known to reach as many; if not, ask it."""
+        """Return whether a successor is known to reach as many robots; if not, survey it."""
         robot, found_ns = self._fit_heir
         if heir == robot and self._now_ns - found_ns < self._timeout_ns:
             return True
@@ -186,7 +187,7 @@ class Reach:
         self._ask(self._survey)
 
     def _ask(self, survey: _Survey) -> None:
-        """Ask each voter about whom it has not reached; at first about the missed alone."""
+        """Ask each voter to ping the robots it has not reached, starting with the missed ones."""
         survey.rounds += 1
         survey.ends_ns = self._now_ns + self._round_ns
         for voter, reached in survey.reached.items():
@@ -197,7 +198,7 @@ class Reach:
                 self._send(question, (voter,))
 
     def _judge(self, survey: _Survey, outputs: list[Output]) -> None:
-        """Draw the conclusion from the answers, or ask again for those that did not come."""
+        """Evaluate the replies, or ask again for the missing ones."""
         raft = self._raft
         missed = [robot for robot in self._missed() if robot in survey.missed]
         heard = len(raft.followers) - len(raft.silent(self._silent_ticks))
@@ -216,11 +217,11 @@ class Reach:
                 raft.transfer(best)
 
     def _best(self, survey: _Survey, least: int) -> str:
-        """Return the voter that reaches most robots, this one included, at least so many; or ''."""
+        """Return the voter that reaches the most robots (at least `least`, counting us), or ''."""
         membership = self._raft.status().membership
         best = ''
         for voter, reached in survey.reached.items():
-            # It answered, so this robot is one that it reaches.
+            # The voter replied, so it also reaches this robot.
             if len(reached) + 1 >= least and has_quorum(membership, {voter, self._robot, *reached}):
                 best, least = voter, len(reached) + 2
         return best

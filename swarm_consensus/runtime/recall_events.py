@@ -1,4 +1,4 @@
-"""What goes into the runtime and comes out of it about the memories of robots."""
+"""Runtime inputs and outputs of recall."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class RecallRequest(FeatureInput):
-    """A user asks what the robots remember."""
+    """Local request to search the robots' memories."""
 
     key: int
     question: Question
@@ -29,9 +29,9 @@ class RecallRequest(FeatureInput):
 @value
 class RecallResponse(FeatureOutput):
     """
-    What the robots remember.
+    Response to a RecallRequest.
 
-    :param sketch_age_ns: since the oldest sketch that was relied on was confirmed.
+    :param sketch_age_ns: time since the oldest sketch used was last confirmed.
     """
 
     key: int
@@ -45,10 +45,10 @@ class RecallResponse(FeatureOutput):
 @value
 class MemorySearch(FeatureOutput):
     """
-    The memories of this robot are to be searched, for `MemorySearched`.
+    Request to search this robot's memories; answered by `MemorySearched`.
 
-    :param asker: the robot that asks; '': this one.
-    :param number: of its question.
+    :param asker: the requesting robot; '' for this robot.
+    :param number: number of the asker's question.
     """
 
     asker: str
@@ -58,7 +58,7 @@ class MemorySearch(FeatureOutput):
 
 @value
 class MemorySearched(FeatureInput):
-    """What was found for a `MemorySearch`."""
+    """Result of a `MemorySearch`."""
 
     asker: str
     reply: RecallReply
@@ -66,7 +66,7 @@ class MemorySearched(FeatureInput):
 
 @value
 class MemoryFetch(FeatureOutput):
-    """Memories of this robot are to be read, for `MemoryFetched`."""
+    """Request to read memories of this robot; answered by `MemoryFetched`."""
 
     asker: str
     number: int
@@ -76,7 +76,7 @@ class MemoryFetch(FeatureOutput):
 
 @value
 class MemoryFetched(FeatureInput):
-    """Memories that were read; None: there is none of that number for the robot that asks."""
+    """Result of a `MemoryFetch`; a memory is None if it does not exist for the asker."""
 
     asker: str
     number: int
@@ -85,7 +85,7 @@ class MemoryFetched(FeatureInput):
 
 @value
 class MemoryCheck(FeatureOutput):
-    """What other robots claim for a text is to be scored again, for `MemoryChecked`."""
+    """Request to verify peers' claimed scores for a text; answered by `MemoryChecked`."""
 
     number: int
     text: str
@@ -94,7 +94,7 @@ class MemoryCheck(FeatureOutput):
 
 @value
 class MemoryChecked(FeatureInput):
-    """The robots of a `MemoryCheck` that have claimed too much."""
+    """Result of a `MemoryCheck`: the robots that overstated their scores."""
 
     number: int
     overstated: tuple[str, ...]
@@ -102,7 +102,7 @@ class MemoryChecked(FeatureInput):
 
 @value
 class SketchUpdate(FeatureInput):
-    """Some robots are to have another sketch of this one; None: none."""
+    """New sketch of this robot for the given peers; None withdraws it."""
 
     robots: tuple[str, ...]
     sketch: Sketch | None
@@ -110,7 +110,7 @@ class SketchUpdate(FeatureInput):
 
 @value
 class SketchSyncRequest(FeatureInput):
-    """Wait until no robot in reach relies on a sketch that was replaced, or the time is over."""
+    """Request to wait, with a timeout, until no reachable robot uses an outdated sketch."""
 
     key: int
     timeout_ns: int
@@ -118,6 +118,6 @@ class SketchSyncRequest(FeatureInput):
 
 @value
 class SketchSyncResponse(FeatureOutput):
-    """The wait of a `SketchSyncRequest` is over."""
+    """Response sent when the wait of a `SketchSyncRequest` is over."""
 
     key: int

@@ -1,8 +1,8 @@
 """
-Questions to the memories of all robots, and the answers of this one.
+Recall across the swarm: queries all robots' memories and answers peers' queries.
 
-The memories themselves are searched and read beside this loop: a language model takes longer than a
-step may.
+Memories are searched and read outside this loop, because a language model takes longer than a step
+may.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from swarm_consensus.runtime.recall_events import (
 from swarm_consensus.runtime.wire import FORMATS
 from swarm_consensus.transport.guard import Receipt
 
-# Robots that have not answered by then are asked again.
+# Interval at which a question is resent to robots that have not answered.
 REPEAT_NS = SECOND // 10
 NO_MEMORY = 'this robot has no memories; set consensus: {memory: true} in swarm.yaml'
 
@@ -49,7 +49,7 @@ MemoryUpdate = MemorySearched | MemoryFetched | MemoryChecked | SketchUpdate
 
 
 class RecallFeature(Feature):
-    """The part of a robot for what all remember."""
+    """Runtime feature for recall."""
 
     requests = (
         *(RecallRequest, MemorySearched, MemoryFetched, MemoryChecked),
@@ -68,10 +68,10 @@ class RecallFeature(Feature):
         self._state = core.state
         self._members = core.members
         self._sender = core.sender
-        # When each request that waits for the sketches is answered at the latest, by its key.
+        # Deadline of each pending sketch sync request, by key.
         self._syncing: dict[int, int] = {}
         self.team = TeamRecall(
-            # The nonce is another one in each boot, and so are the numbers of the questions.
+            # Deriving question numbers from the nonce makes them differ between boots.
             *(config.robot, core.nonce >> 24 << 24, max(1, REPEAT_NS // config.tick_ns))
         )
 
@@ -81,7 +81,7 @@ class RecallFeature(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Ask all robots, or take in what this one remembers."""
+        """Query all robots, or process a result from the local memory store."""
         self.dormant = False
         if isinstance(request, MemorySearched):
             self.team.searched(request.asker or self._robot, request.reply)
@@ -91,7 +91,7 @@ class RecallFeature(Feature):
         elif isinstance(request, MemoryChecked):
             self.team.checked(request.number, request.overstated)
         elif isinstance(request, SketchUpdate):
-            # Nobody asks a guest.
+            # Guests are never queried.
             if self._robot in self._robots:
                 self.team.sketches.publish(request.robots, request.sketch)
         elif isinstance(request, SketchSyncRequest):
@@ -113,14 +113,14 @@ class RecallFeature(Feature):
         return '' if self._has_memory else NO_MEMORY
 
     def _there(self, now_ns: int) -> tuple[str, ...]:
-        # Robots of an older release would not know what they are asked.
+        # Robots of an older release would not understand the question.
         asked = self._state.format >= FORMATS[RecallQuestion]
         return self._members.named_alive(now_ns) if asked else ()
 
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take a message of another robot in."""
+        """Process a message from a peer."""
         self.dormant = False
         if isinstance(message, RecallQuestion) and not self._has_memory:
             self._sender.offer(RecallReply(message.number, False, ()), (receipt.sender,))
@@ -129,15 +129,15 @@ class RecallFeature(Feature):
         self._carry_out(outputs)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Let ticks pass."""
+        """Advance the timers by `ticks`."""
         self.team.pass_time(ticks, ticks_max)
 
     def look_around(self) -> None:
-        """Tell a robot that is back which sketch holds."""
+        """Announce the current sketch to a reconnected robot."""
         self.team.sketches.look_around()
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Send sketches, and tell what time alone has brought."""
+        """Send sketches and emit the results of expired timers."""
         if not self._has_memory:
             return
         sketches = self.team.sketches
@@ -181,11 +181,11 @@ class RecallFeature(Feature):
         return '' if robot == self._robot else robot
 
     def dropped(self) -> dict[str, int]:
-        """Return how much was not taken in, by the reason."""
+        """Return the number of dropped messages by reason."""
         return {f'RECALL_{name}': count for name, count in self.team.dropped.items()}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while somebody waits, else when a sketch is due."""
+        """Return 1 while a request is pending, otherwise the ticks until a sketch is due."""
         if self._syncing or not self.team.idle:
             return 1
         due = self.team.sketches.ticks_until_due() if self._has_memory else None

@@ -1,4 +1,4 @@
-"""What a robot says of itself: its status when it changes or its period comes, and notices."""
+"""Publishes a robot's notices and its status, on change and periodically."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ from swarm_consensus.transport.frame import FrameCounters, TrafficClass
 
 class Reporter:
     """
-    Decides when there is something to say about the standing of the swarm.
+    Decides when to report the status of the swarm.
 
-    :param flow: what the byte budget carries, for those who make beliefs.
+    :param flow: belief rate controller, whose limit is published to the producers.
     """
 
     def __init__(
@@ -86,12 +86,12 @@ class Reporter:
 
     @property
     def due_ns(self) -> int:
-        """Return when there is something to say at the latest."""
+        """Return the latest time for the next report."""
         flow_ns = self._flow.due_ns
         return self._due_ns if flow_ns is None else min(self._due_ns, flow_ns)
 
     def report(self, outputs: list[Output], now_ns: int, ticked: bool) -> None:
-        """Append notices and a status where something changed or the period came round."""
+        """Append notices and a status if something changed or the period has elapsed."""
         raft, members, swim = self._raft, self._members, self._swim
         changed = (raft.role, raft.leader, raft.term) != self._last
         if not changed and not ticked:
@@ -123,7 +123,7 @@ class Reporter:
         known = {member.robot: member for member in swim.members}
         membership = status.membership
         if status.outside and not status.last_index:
-            # Only the file says who was to begin the log, and it is wrong.
+            # The initial membership comes only from the file, which is wrong here.
             membership = Membership(())
         peers = tuple(
             self._peer(robot, alive, status, known.get(robot), now_ns)
@@ -186,7 +186,7 @@ class Reporter:
     ) -> Peer:
         silence_ns, incarnation = self._members.silence(robot, now_ns)
         if known is not None:
-            # Others may know of a later boot than was heard here.
+            # Peers may know a later boot than this robot has seen.
             incarnation = max(incarnation, known.incarnation)
         return Peer(
             robot=robot,
@@ -199,7 +199,7 @@ class Reporter:
         )
 
     def _notices_of_losses(self, outputs: list[Output]) -> None:
-        """Say aloud what this robot's own producers made too large, once a status at most."""
+        """Warn about dropped local beliefs and messages, at most once per status."""
         for reason, text in self._too_large.items():
             count = self._dropped.get(reason, 0)
             new = count - self._told_losses.get(reason, 0)
@@ -210,13 +210,13 @@ class Reporter:
     def _notices_of_formats(
         self, alive: tuple[str, ...], now_ns: int, outputs: list[Output]
     ) -> None:
-        """Tell when the swarm uses something new, and of robots that do not know it."""
+        """Report a format upgrade, and the robots that do not support the format."""
         if self._format != self._formats.in_force:
             self._format = self._formats.in_force
             outputs.append(Notice(f'all robots know format {self._format}: it is used from now on'))
         boots = [(robot, self._members.silence(robot, now_ns)[1]) for robot in alive]
         if self._members.direct:
-            # Nothing is known of the release of a robot that was never heard here.
+            # The release of a robot that was never heard from directly is unknown.
             boots = [boot for boot in boots if boot[1]]
         lagging = self._formats.lagging(boots, now_ns)
         for robot in set(lagging) - set(self._lagging):
@@ -255,7 +255,7 @@ class Reporter:
         self._notices_of_members(status, outputs)
 
     def _notices_of_members(self, status: RaftStatus, outputs: list[Output]) -> None:
-        """Tell how the membership changed, and whether this robot counts."""
+        """Report membership changes, and this robot's loss of its log or readmission."""
         new, old = status.membership, self._membership
         self._membership = new
         if old is not None and (new.voters, new.learners) != (old.voters, old.learners):

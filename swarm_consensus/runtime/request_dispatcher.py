@@ -1,4 +1,4 @@
-"""What users and the nodes of this robot want: each request goes to the feature that takes it."""
+"""Dispatches each local request to the feature that handles it."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
-# Takes a request in, at a time in ns, and tells what follows at once.
+# Arguments: the request, the time in ns, and the list for immediate outputs.
 Handler = Callable[[Any, int, list[Output]], None]
 
 
 class RequestDispatcher:
     """
-    Takes the requests of one robot.
+    Entry point for a robot's local requests.
 
-    While the robot listens for its name, they wait.
+    Requests are queued while the robot probes its name.
 
-    :param own: takes what is for no feature, and does not wait.
+    :param own: handlers for inputs that belong to no feature; these are never queued.
     """
 
     def __init__(
@@ -41,7 +41,7 @@ class RequestDispatcher:
         self._waiting: list[Input] = []
 
     def take(self, request: Input, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request in, refuse it, or let it wait."""
+        """Dispatch, refuse or queue a request."""
         if self._admission.outside and (refused := refusal(request, self._admission.outside)):
             outputs.append(refused)
         elif self._members.probing and type(request) not in self._at_boot:
@@ -50,7 +50,7 @@ class RequestDispatcher:
             handle(request, now_ns, outputs)
 
     def take_waiting(self, now_ns: int, outputs: list[Output]) -> None:
-        """Take in what has waited for the name."""
+        """Dispatch the requests queued during the name probe."""
         waiting, self._waiting = self._waiting, []
         for request in waiting:
             self.take(request, now_ns, outputs)

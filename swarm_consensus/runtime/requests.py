@@ -1,8 +1,8 @@
 """
-What somebody at this robot waits for: proposals, reads and decisions, each with its deadline.
+Pending local requests for proposals, reads and decisions, each with a deadline.
 
-Every request ends: with its outcome, or at its deadline with NO_QUORUM or UNKNOWN and the reason.
-The numbers of open requests are bounded; one more is refused at once.
+Every request completes: with its outcome, or at its deadline with NO_QUORUM or UNKNOWN and a
+reason. The number of pending requests is limited; further ones are refused immediately.
 """
 
 from __future__ import annotations
@@ -40,39 +40,39 @@ class _Decide:
 
 
 class Requests:
-    """Open requests of one robot."""
+    """Pending requests of one robot."""
 
     def __init__(self) -> None:
         self._reads: dict[str, _Read] = {}
-        # Reads that are confirmed and wait until this index is applied.
+        # Confirmed reads, each with the index that must be applied first.
         self._confirmed: dict[str, int] = {}
         self._decides: dict[int, _Decide] = {}
 
     @property
     def waiting(self) -> int:
-        """Return how many reads and decisions are waited for."""
+        """Return the number of pending read and decision requests."""
         return len(self._reads) + len(self._decides)
 
     @property
     def any(self) -> bool:
-        """Return whether anybody waits for anything."""
+        """Return whether any request is pending."""
         return bool(self._reads or self._decides)
 
     # -- reads --------------------------------------------------------------------------------
 
     def add_read(self, request_id: str, request: DecisionReadRequest, now_ns: int) -> None:
-        """Wait for a linearizable read."""
+        """Register a pending linearizable read."""
         self._reads[request_id] = _Read(request, now_ns + request.timeout_ns)
 
     def read_confirmed(self, request_id: str, index: int) -> None:
-        """Note that a read may be answered once `index` is applied."""
+        """Record that a read may be answered once `index` is applied."""
         if request_id in self._reads:
             self._confirmed[request_id] = index
 
     def read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
-        """Answer a read that could not be confirmed."""
+        """Fail a read that could not be confirmed."""
         waiting = self._reads.pop(request_id, None)
         self._confirmed.pop(request_id, None)
         if waiting is not None:
@@ -85,9 +85,9 @@ class Requests:
         outputs: list[Output],
     ) -> None:
         """
-        Answer the confirmed reads that waited for no more than `index`.
+        Answer the confirmed reads whose index is at most `index`.
 
-        :param answer: makes the answer from the state applied so far.
+        :param answer: builds the response from the applied state.
         """
         if not self._confirmed:
             return
@@ -99,20 +99,20 @@ class Requests:
     # -- decisions ----------------------------------------------------------------------------
 
     def add_decide(self, request: DecideRequest, now_ns: int) -> None:
-        """Wait for a decision."""
+        """Register a request that waits for a decision."""
         deadline_ns = now_ns + request.timeout_ns
         self._decides[request.key] = _Decide(request, deadline_ns, View((), '', 0.0))
 
     def cancel_decide(self, key: int) -> None:
-        """Stop waiting; nothing follows."""
+        """Cancel a decision request without a response."""
         self._decides.pop(key, None)
 
     def waited_for(self) -> set[str]:
-        """Return the subjects that somebody waits for."""
+        """Return the subjects that have pending decision requests."""
         return {waiting.request.subject for waiting in self._decides.values()}
 
     def progress(self, subject: str, view: View, has_quorum: bool, outputs: list[Output]) -> None:
-        """Tell those who wait for a subject what its evidence says, where that has changed."""
+        """Notify a subject's waiting callers if its evidence summary has changed."""
         for key, waiting in self._decides.items():
             if waiting.request.subject == subject and waiting.told != view:
                 waiting.told = view
@@ -120,9 +120,10 @@ class Requests:
 
     def decided(self, decision: Decision, outputs: list[Output]) -> None:
         """
-        Answer those who wait for this decision.
+        Respond to the callers that wait for this decision.
 
-        A status without an answer ends nothing: evidence may still come until their deadline.
+        A status without an answer completes no request, since evidence may still arrive before the
+        deadline.
         """
         for key, waiting in tuple(self._decides.items()):
             request = waiting.request
@@ -143,10 +144,10 @@ class Requests:
         outputs: list[Output],
     ) -> None:
         """
-        End the reads and decisions whose deadline has passed; the log ends proposals itself.
+        Expire overdue reads and decision requests; the log itself expires proposals.
 
-        :param no_quorum: for each level why it cannot decide now; '' where it can.
-        :param level: level at which a subject is decided.
+        :param no_quorum: why each level cannot decide now; '' if it can.
+        :param level: returns the level at which a subject is decided.
         :param missing: names the robots without evidence on a subject (`Sight.missing`).
         """
         for request_id in [k for k, w in self._reads.items() if w.deadline_ns <= now_ns]:

@@ -1,8 +1,8 @@
 """
-One robot: frames, beliefs and requests in; frames, durable log and decisions out.
+Runtime of one robot: turns frames, beliefs and requests into frames, log writes and decisions.
 
-Every step has the same order: take in, step the protocols, make durable, send, apply, publish.
-What may leave before the disk has it, and what may not, is written in protocols/raft/effects.py.
+Every step has the same order: receive, step the protocols, persist, send, apply, publish.
+protocols/raft/effects.py defines which messages may be sent before the disk write.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ from swarm_consensus.transport.keys import Keys
 from swarm_consensus.transport.signing import Signer, Verifier
 
 FeatureT = TypeVar('FeatureT', bound=Feature)
-# An Enum is slow to give its members, and each request passes here.
+# Enum member lookup is slow, and this code runs for every request.
 _AGREEMENT = TrafficClass.AGREEMENT
 
 
@@ -79,20 +79,19 @@ class RobotRuntime:
     """
     The runtime of one robot.
 
-    :param storage: opened for this robot and swarm; the runtime closes it.
+    :param storage: storage opened for this robot and swarm; the runtime closes it.
     :param incarnation: number of this boot, from the storage.
-    :param restored: what the storage gave back.
-    :param before: number of the boot before this one by the storage; None: not known.
-    :param random: seeded differently at every robot and boot.
-    :param records: what the storage gave back of what this robot said in agreements, and of the
-        shared state.
-    :param records_lost: whether that is not all.
-    :param keys: of this robot in its swarm; None: the swarm has none, and nothing is signed.
-    :param models: that this robot shares with the others.
-    :param chunks: of these models; None: in memory.
-    :param missions: the code of missions and activities that this robot has; None: none.
-    :param codec: reads the batches of frames.
-    :ivar disk: the storage, which tells when it writes.
+    :param restored: state restored from the storage.
+    :param before: number of the previous boot according to the storage; None if unknown.
+    :param random: random generator, seeded differently for every robot and boot.
+    :param records: restored records of this robot's agreement messages and of the shared state.
+    :param records_lost: whether some of the records were lost.
+    :param keys: this robot's keys; None if the swarm has no keys, so nothing is signed.
+    :param models: models that this robot shares with its peers.
+    :param chunks: chunk store of the models; None keeps the chunks in memory.
+    :param missions: mission and activity code of this robot; None if there is none.
+    :param codec: codec for the message batches in frames.
+    :ivar disk: the storage, which signals when it is writing.
     """
 
     def __init__(
@@ -140,7 +139,7 @@ class RobotRuntime:
         new = restored.snapshot is None and not restored.entries
         restored = begin(config, storage, incarnation, restored)
         if config.rejoin and new and not records_lost:
-            # The disk is new, so what was said in agreements is lost with the log.
+            # The disk is new, so the agreement records were lost along with the log.
             records_lost = True
             storage.write_records((Record(RECORDS_LOST_KEY, b''),))
         self._raft = Raft(raft_config(config), restored, random)
@@ -274,18 +273,18 @@ class RobotRuntime:
         self._origin_ns = now_ns
         self._ticks_done = 0
         self._planned_ticks = 1
-        # When something is due next; None: to be found out, as something has happened.
+        # Cached next wake-up time; None if it must be recomputed.
         self._wake_ns: int | None = None
         self._stopped = False
 
     @property
     def format_in_force(self) -> int:
-        """Return the newest format that all members know; for any thread."""
+        """Return the newest format that all members support; thread-safe."""
         return self._state.format
 
     @property
     def tasks(self) -> TaskBook:
-        """Return the tasks as far as the log is applied here, to look at."""
+        """Return the task book as applied locally, for reading only."""
         return self._state.tasks
 
     def feature(self, kind: type[FeatureT]) -> FeatureT:
@@ -296,9 +295,9 @@ class RobotRuntime:
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
         """
-        Take inputs in and do everything that is due; returns what is to be told.
+        Process the inputs, run all due work and return the outputs.
 
-        Followers hear what was committed with what comes next, or by `flush`.
+        Followers learn of new commits with the next message, or on `flush`.
         """
         outputs: list[Output] = []
         if self._stopped:
@@ -313,7 +312,7 @@ class RobotRuntime:
             if self._stopped:
                 return outputs
         if not concerned and self._wake_ns is not None and now_ns < self._wake_ns:
-            # Most frames of a large swarm are overheard; what is left to do has its time.
+            # In a large swarm most frames are for other robots, and no timer is due yet.
             return outputs
         self._wake_ns = None
         if ticked:
@@ -336,7 +335,7 @@ class RobotRuntime:
             self._step_features(ticked, now_ns, outputs)
         self._touched.clear()
         if notice is not None and notice is self._sender.notice:
-            # Other work goes on and on, and no append came: it has waited long enough.
+            # The loop stays busy and no append has carried the commit notice, so send it now.
             self._sender.send_notice()
         self._sender.send(acks=True)
         if ticked:
@@ -347,7 +346,7 @@ class RobotRuntime:
         return outputs
 
     def _step_features(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Let each feature do what is due; again after what it proposed is carried out."""
+        """Step each feature, and repeat after executing its proposals."""
         proposals = self._proposals
         for feature in self._stepping:
             if feature.dormant:
@@ -362,7 +361,7 @@ class RobotRuntime:
                 feature.step(ticked, now_ns, outputs)
 
     def sleep_ns(self) -> int:
-        """Return how long nothing is due unless an input comes."""
+        """Return how long the runtime can sleep if no input arrives."""
         if self._stopped:
             return SECOND
         now_ns = self._clock.now_ns()
@@ -371,7 +370,7 @@ class RobotRuntime:
         return max(0, self._wake_ns - now_ns)
 
     def _next_wake_ns(self, now_ns: int) -> int:
-        """Return when something is due next, unless an input comes."""
+        """Return the next wake-up time if no input arrives."""
         self._planned_ticks = self._idle_ticks(now_ns)
         wake_ns = self._origin_ns + (self._ticks_done + self._planned_ticks) * self._config.tick_ns
         for due_ns in (self._agreed.due_ns, self._sender.due_ns):
@@ -380,7 +379,7 @@ class RobotRuntime:
         return wake_ns
 
     def _idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, something could be due by time alone."""
+        """Return the number of ticks, at least 1, until a timer may be due."""
         if self._members.probing or self._work.held or self._proposals.any:
             return 1
         ticks = self._swim.idle_ticks
@@ -398,12 +397,12 @@ class RobotRuntime:
         return max(1, ticks)
 
     def flush(self) -> None:
-        """Send what waited for more to go with it; to be called before the thread sleeps."""
+        """Send the messages held back for batching; call before the thread sleeps."""
         if not self._stopped and self._sender.send_notice():
             self._wake_ns = None
 
     def stand_in(self) -> None:
-        """Show the others that this robot is there; from another thread, while `disk` writes."""
+        """Send a heartbeat; called from another thread while `disk` is writing."""
         if self._stopped or self._members.probing:
             return
         self._sender.now_ns = now_ns = self._clock.now_ns()
@@ -414,7 +413,7 @@ class RobotRuntime:
         self._sender.send()
 
     def farewell(self) -> None:
-        """Tell the others that this robot leaves; only `close` may be called afterwards."""
+        """Notify the peers that this robot is leaving; only `close` may follow."""
         if not self._stopped and not self._members.probing:
             self._swim.leave(self._sender)
         self._stopped = True
@@ -438,7 +437,7 @@ class RobotRuntime:
         for feature in self._timed:
             if not feature.dormant:
                 feature.pass_time(passed, ticks_max)
-        # Unless it goes to sleep now.
+        # Recomputed if the runtime goes to sleep.
         self._planned_ticks = 1
         return True
 
@@ -482,10 +481,10 @@ class RobotRuntime:
         if presence is not None:
             self._sender.heartbeat(presence)
 
-    # -- take in ------------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def _take(self, item: Input, now_ns: int, outputs: list[Output]) -> bool:
-        """Take an input in; returns whether anything may follow from it."""
+        """Process an input and return whether it may require further work."""
         if type(item) is FrameArrived:
             concerned = self._message_dispatcher.frame(item, now_ns, outputs)
             self._stopped = self._message_dispatcher.name_taken
@@ -494,7 +493,7 @@ class RobotRuntime:
         return True
 
     def _refusal_reason(self, of_class: TrafficClass = TrafficClass.LOG) -> str:
-        """Return why this robot takes no proposals that this class would carry; '' if it does."""
+        """Return why this robot refuses proposals for a traffic class, or '' if it accepts them."""
         agreed = of_class is _AGREEMENT
         if not agreed and (reason := self._log_members.guest_reason or self._admission.outside):
             return reason

@@ -1,4 +1,4 @@
-"""What the tasks and the missions of a robot tell each other of missions that want a robot."""
+"""State shared by the task and mission features about missions that need a robot."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from swarm_consensus.protocols.allocation import Task
 
 class RobotSearches:
     """
-    Missions that want a robot. Robots bid for them as for tasks, and the best one comes forward.
+    Searches by missions for a robot. Robots bid on them as on tasks, and the winner claims one.
 
-    :ivar tasks: what is wanted, as tasks, by name.
-    :ivar won: the search for which this robot is to come forward; '': none.
-    :ivar holder: the mission that has this robot; '': none.
-    :ivar on_duty: this robot may be found.
-    :ivar given_back: the user's node has taken the robot off duty.
-    :ivar away: the user's node has paused the robot for a while, and no stop is the cause.
+    :ivar tasks: the open searches as tasks, by name.
+    :ivar won: the search that this robot has won and must claim; '' if there is none.
+    :ivar holder: the mission that holds this robot; '' if there is none.
+    :ivar on_duty: whether this robot is available for searches.
+    :ivar given_back: whether the user's node has taken the robot off duty.
+    :ivar away: whether the user's node has paused the robot for some time, other than for a stop.
     """
 
     def __init__(self) -> None:
@@ -30,12 +30,12 @@ class RobotSearches:
 
     @property
     def busy(self) -> bool:
-        """Whether a mission has this robot, or is about to."""
+        """Whether a mission holds this robot or is about to."""
         return bool(self.won or self.holder)
 
     @property
     def idle(self) -> bool:
-        """Whether this robot is not about to come forward, and `changes` has nothing to tell."""
+        """Whether this robot has no search to claim and `changes` has nothing to report."""
         return not self.won and self._told.keys() == self.tasks.keys()
 
     def changes(self) -> tuple[list[str], list[Task]]:

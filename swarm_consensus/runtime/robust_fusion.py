@@ -1,10 +1,10 @@
 """
-Subjects that are fused in the robust mode: estimates that liars cannot pull, or why they may.
+Robust fusion: estimates that Byzantine robots cannot skew, with a warning if they might.
 
-What robots believe travels as in the exact mode, so that whose evidence is there, how old it is and
-how far it is apart are known. What it says together is not pooled from it, but agreed on with the
-neighbours (protocols/fusion/robust.py). Whether that bears the liars asked for depends on who hears
-whom, so every robot tells that to all, in an item on a topic of its own.
+Beliefs are exchanged as in exact mode, so the voters, age and spread of the evidence are known. The
+result is not pooled from them but agreed on with the neighbours (protocols/fusion/robust.py).
+Whether it tolerates the configured number of liars depends on the connectivity graph, so every
+robot broadcasts its neighbours on a dedicated topic.
 """
 
 from __future__ import annotations
@@ -34,26 +34,26 @@ from swarm_consensus.runtime.fused_subjects import FusedSubjects
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
 
-# The topic on which robots say whom they hear; no subject has an empty name.
+# Topic on which robots announce their neighbours; no subject has an empty name.
 HEARS_TOPIC = ''
-# An estimate is believed when over so many rounds no probability moved by more than this.
+# An estimate is stable if no probability changed by more than STEADY_STEP in STEADY_ROUNDS rounds.
 STEADY_ROUNDS, STEADY_STEP = 4, 0.01
 
 
 @value
 class Hearing:
     """
-    The body of an item that says whom its origin hears.
+    Body of an item that lists the robots its origin hears.
 
-    :param roster: as in `Hello`.
-    :param heard: mask, as in `Hello`.
+    :param roster: roster identifier, as in `Hello`.
+    :param heard: bit mask of the robots heard, as in `Hello`.
     """
 
     roster: int
     heard: Annotated[bytes, Bounds(length_max=ROBOTS_MAX // 8)]
 
 
-# Apart from those of evidence, under another number.
+# Uses a different type number from evidence bodies.
 HEARINGS: Codec[Hearing] = Codec({2: Hearing})
 
 
@@ -66,7 +66,7 @@ class _Estimate:
 
 
 class RobustFusion(FusedSubjects[_Estimate]):
-    """The robust estimates of one robot, by subject; parameters as in `FusedSubjects`."""
+    """One robot's robust estimates by subject; see `FusedSubjects` for the parameters."""
 
     gossip = Gossip.ROBUST
 
@@ -79,7 +79,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         random: Random,
     ) -> None:
         super().__init__(config, incarnation, deciding, neighbours, random)
-        # Masks of whom others hear, as they say; and what was last said of this robot.
+        # Neighbour masks announced by peers, and the last mask announced by this robot.
         self._hears: dict[str, int] = {}
         self._said = b''
         self._said_at = -self.round_ticks
@@ -88,10 +88,10 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._robust: dict[int, bool] = {}
         self._robust_of: tuple[object, ...] = ()
 
-    # -- who hears whom ---------------------------------------------------------------------------
+    # -- connectivity graph ------------------------------------------------------------------------
 
     def heard(self, item: Item) -> bool:
-        """Take in whom a robot hears; returns whether it says so."""
+        """Record a robot's neighbour announcement and return whether it is well-formed."""
         try:
             body = HEARINGS.decode(item.body)
         except MalformedError:
@@ -101,7 +101,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         return True
 
     def hearing(self) -> Item | None:
-        """Return what is to be told of whom this robot hears, where that has changed."""
+        """Return this robot's neighbour announcement if its neighbours have changed."""
         mask = self._neighbours.mask()
         if mask == self._said or self._now - self._said_at < self.round_ticks:
             return None
@@ -111,13 +111,13 @@ class RobustFusion(FusedSubjects[_Estimate]):
         return Item(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
 
     def present(self, robots: Collection[str]) -> None:
-        """Say which robots are there."""
+        """Set the robots that are present."""
         self._present = frozenset(robots)
         for robot in [each for each in self._hears if each not in self._present]:
             del self._hears[robot]
 
     def _bears(self, liars: int) -> bool:
-        """Return whether the graph of those that are there is known to bear so many liars."""
+        """Return whether the graph of present robots is known to tolerate `liars` liars."""
         robots = sorted(self._present.intersection(self._neighbours.robots))
         hears = dict(self._hears)
         hears[self._config.robot] = int.from_bytes(self._neighbours.mask(), 'little')
@@ -137,7 +137,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
     # -- estimates --------------------------------------------------------------------------------
 
     def receive(self, sender: str, message: Estimate) -> None:
-        """Take in what another robot estimates."""
+        """Process a peer's estimate."""
         policy = self._deciding.policy(message.topic)
         if policy is None or policy.gossip is not Gossip.ROBUST:
             self._deciding.dropped['NOT_ROBUST'] += 1
@@ -147,7 +147,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             found.protocol.receive(sender, message)
 
     def step(self, now_ns: int) -> list[str]:
-        """Put in what this robot believes now; returns the subjects about which more is known."""
+        """Contribute this robot's current beliefs and return the updated subjects."""
         for subject in [each for each in self._works if each not in self._deciding.open]:
             del self._works[subject]
             self._deciding.give(subject, None, now_ns)
@@ -161,7 +161,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
             if own is None:
                 each.protocol.put(None)
             else:
-                # Evidence that fades says less and less: it comes near to all labels alike.
+                # Fading evidence tends towards a uniform distribution over the labels.
                 faded = fading(own[1], each.policy.half_life_ns)
                 each.protocol.put(faded * bounded(own[0].log_likelihood))
             if each.protocol.rounds != each.round:

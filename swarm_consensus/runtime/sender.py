@@ -1,4 +1,4 @@
-"""The way out of a robot: messages become frames, and what can wait a little goes with the next."""
+"""A robot's send path: packs messages into frames and batches those that can wait."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from swarm_consensus.transport.outbox import DIRECT, ClassTraffic, EnqueueResult
 from swarm_consensus.transport.radio import Radio
 from swarm_consensus.transport.signing import Signer
 
-# What is to leave before a new proposal may make this robot wait so long; else it is refused.
+# A new proposal is refused if the queued data would take longer than this to send.
 DELAY_MAX_MS = 500
-# These are sent before their format is in force.
+# These message types are sent before their format is in use.
 _NEGOTIATION = (KnownFormat, Reachability)
 
 
@@ -39,7 +39,7 @@ def open_outbox(
     counters: FrameCounters,
     now_ns: int,
 ) -> Outbox[object]:
-    """Return the outbox of one boot of a robot, with the budget that its settings give it."""
+    """Create the outbox for one boot of a robot, with the configured byte budget."""
     budget = None
     if config.bytes_per_second:
         budget = Budget(config.bytes_per_second, config.budget_burst_bytes, now_ns)
@@ -60,15 +60,15 @@ def open_outbox(
 
 class Sender:
     """
-    What one robot sends.
+    Sends the messages of one robot.
 
-    :param peers: who is there.
-    :param dropped: counts what could not be sent.
-    :param formats: says what all robots know.
-    :param applied: returns the index up to which the log is applied.
-    :ivar now_ns: the time for the byte budget.
-    :ivar budgeted: there is a byte budget, so messages may have to wait.
-    :ivar notice: what waits for more to go with it.
+    :param peers: tracker of the reachable peers.
+    :param dropped: counter of messages that could not be sent.
+    :param formats: tracks the format that all robots support.
+    :param applied: returns the applied log index.
+    :ivar now_ns: current time, used by the byte budget.
+    :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
+    :ivar notice: commit notice that is waiting to be piggybacked.
     """
 
     def __init__(
@@ -107,15 +107,15 @@ class Sender:
         self._peers = peers
         self._dropped = dropped
         self._formats = formats
-        # A commit index on its way to the followers, in a message of its own unless an append that
-        # leaves soon tells it: that halves the messages of a robot that proposes one by one.
+        # A commit index for the followers, sent separately only if no append carries it soon. This
+        # halves the message count of a robot that proposes sequentially.
         self.notice: Send | None = None
         # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
 
     @property
     def due_ns(self) -> int | None:
-        """Return when more of what waits may leave; None: nothing waits for time to pass."""
+        """Return when more queued data may be sent, or None if no timer is needed."""
         due_ns = self._outbox.due_ns
         for other_ns in (self.links.due_ns(self.radio.held), self.radio.due_ns):
             if other_ns is not None and (due_ns is None or other_ns < due_ns):
@@ -123,7 +123,7 @@ class Sender:
         return due_ns
 
     def begin(self, now_ns: int) -> None:
-        """Begin a step: let the time pass, and send what may leave by now."""
+        """Start a step: update the time and send the messages that are due."""
         self.now_ns = now_ns
         due_ns = self._outbox.due_ns
         if self._offer_deferred() or (due_ns is not None and now_ns >= due_ns):
@@ -139,15 +139,15 @@ class Sender:
         """
         Queue a message.
 
-        :param to: receivers; (): every robot.
-        :param key: a later message with the same takes its place; '': none does, or one that makes
-            it useless (coalescing.py).
-        :param in_class: the traffic class, where it is not that of all messages of the type.
+        :param to: receivers; () means all robots.
+        :param key: coalescing key: a later message with the same key replaces this one; '' uses
+            only the rules in coalescing.py.
+        :param in_class: traffic class, if it differs from the default for the message type.
         """
-        # A name probe is for all to hear, and a stranger may not know direct frames.
+        # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
         if not direct and len(to) > 1 and self._are_all(to):
-            # Their names would take more room than many a message.
+            # Broadcast instead: the list of names would be larger than many messages.
             to = ()
         slot: object = key or None
         if slot is None and self.budgeted:
@@ -160,17 +160,17 @@ class Sender:
         else:
             outcome = EnqueueResult.TOO_NEW
         if not outcome.taken:
-            # The protocols send again what was not heard; people find the count in diagnostics.
+            # The protocols retransmit lost messages; the count appears in the diagnostics.
             self._dropped[f'NOT_SENT_{outcome.name}'] += 1
         return outcome
 
     def gossip(self, message: object, key: str = '') -> None:
-        """Queue a message that robots pass on or compare, for the neighbours (overlay.py)."""
+        """Queue a gossip message for the neighbours (overlay.py)."""
         self._with_heartbeat.pop(type(message), None)
         self.offer(message, self.overlay.audience, key)
 
     def gossip_later(self, message: object, key: str = '') -> None:
-        """Like `gossip`, but in a large swarm the newest of a type leaves with the heartbeat."""
+        """Like `gossip`, but a large swarm sends the latest of each type with the heartbeat."""
         if self.overlay.audience or self._defers_gossip():
             self._with_heartbeat[type(message)] = message
         else:
@@ -182,11 +182,11 @@ class Sender:
         return few and self._peers.direct
 
     def heartbeat(self, presence: Presence) -> None:
-        """Queue the sign of life, and the messages that waited for it."""
+        """Queue the heartbeat and the messages deferred until then."""
         waiting, self._with_heartbeat = self._with_heartbeat, {}
         if presence.probing or not self._peers.direct:
-            # A probe is for namesakes only. To the others it would be a later boot of the robot
-            # that bears the name, and they would take no more of its frames.
+            # Address a probe only to robots with our name. Others would mistake it for a later boot
+            # of the name's holder and drop that robot's frames.
             self.offer(presence, self._own if presence.probing else ())
             return
         overlay = self.overlay
@@ -211,19 +211,20 @@ class Sender:
         if not receivers:
             if len(batch) <= self.links.batch_bytes or not self._peers.direct:
                 return [self._outbox.framer.frame(of_class, to, batch)]
-            # Each robot loses other pieces, so a large batch for all goes to each on its own.
+            # Each robot loses different pieces, so a large broadcast is sent to each one
+            # separately.
             receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
         return self.links.send(of_class, batch, receivers, self.now_ns)
 
     def _are_all(self, robots: tuple[str, ...]) -> bool:
-        """Return whether these are all the others, or all that are there where guests may be."""
+        """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
         if not self._has_guests:
             return len(robots) == self._others
         alive = self._peers.alive(self.now_ns)
         return len(alive) <= len(robots) + 1 and len(set(alive).difference(robots)) == 1
 
     def offer_raft(self, send: Send) -> None:
-        """Queue a message of Raft; what tells of commits and nothing else waits for company."""
+        """Queue a Raft message; a pure commit notice is held back for piggybacking."""
         message, notice, voters = send.message, self.notice, self.links.voters
         if self.overlay.large and isinstance(message, AppendEntries):
             if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
@@ -240,13 +241,13 @@ class Sender:
             self.notice = send
             return
         if notice is not None and isinstance(message, AppendEntries):
-            # The index that the notice tells was reached before this append was made.
+            # This append already carries the notice's commit index.
             if set(notice.to).issubset(send.to):
                 self.notice = None
         self.offer(message, send.to)
 
     def send_notice(self) -> bool:
-        """Send the notice and the deferred appends; returns whether there were any."""
+        """Send the notice and the deferred appends; return whether there were any."""
         notice, self.notice = self.notice, None
         if notice is not None:
             self._offer_notice(notice)
@@ -264,7 +265,7 @@ class Sender:
         return True
 
     def _offer_notice(self, notice: Send) -> None:
-        # With the log, it is resent to a voter whose link is lossy.
+        # In the LOG class, the notice is retransmitted to voters on lossy links.
         in_class = TrafficClass.LOG if self._peers.direct else None
         self.offer(notice.message, notice.to, in_class=in_class)
 
@@ -272,7 +273,8 @@ class Sender:
         """
         Send everything that is queued, as far as the budgets allow.
 
-        :param acks: no other frames follow soon, so acknowledgements leave on their own.
+        :param acks: whether to send acknowledgements separately, because no other frames follow
+            soon.
         """
         now_ns, radio = self.now_ns, self.radio
         released = radio.release([], now_ns) if radio.held else []
@@ -287,26 +289,26 @@ class Sender:
     # -- back-pressure --------------------------------------------------------------------------
 
     def waits(self, of_class: TrafficClass) -> bool:
-        """Return whether something of a class was left when last all was sent that could be."""
+        """Return whether messages of a class were still queued after the last send."""
         return self.budgeted and any(each.waits(of_class) for each in self._budgets)
 
     def pressure(self, of_class: TrafficClass) -> float:
-        """Return how hard it presses that a class gets too few bytes, 0.0 to 1.0."""
+        """Return the byte budget pressure on a traffic class, from 0.0 to 1.0."""
         return max((each.pressure(of_class, self.now_ns) for each in self._budgets), default=0.0)
 
     def pressures(self) -> tuple[float, ...]:
-        """Return that of each class, in their order."""
+        """Return the pressure of each traffic class, in class order."""
         return tuple(self.pressure(each) for each in TrafficClass)
 
     def room(self, of_class: TrafficClass) -> int | None:
-        """Return how many bytes more of a class may leave at once; None: as many as there are."""
+        """Return how many more bytes of a class may be sent now; None if unlimited."""
         if not self.budgeted:
             return None
         room = min(each.room(of_class, self.now_ns) for each in self._budgets)
         return room - self._waiting_bytes(of_class)
 
     def _waiting_bytes(self, of_class: TrafficClass) -> int:
-        """Return the bytes that leave before a message that is now offered to a class."""
+        """Return the bytes queued ahead of a new message of the given class."""
         return sum(
             self._outbox.waiting_bytes(each) + self.radio.waiting_bytes(each) // (self._others or 1)
             for each in TrafficClass
@@ -314,7 +316,7 @@ class Sender:
         )
 
     def overloaded(self, of_class: TrafficClass) -> str:
-        """Return why nobody should make more for a class to carry now; '' where it may."""
+        """Return why a traffic class is overloaded, or '' if it is not."""
         if not self.budgeted:
             return ''
         config = self._config
@@ -330,7 +332,7 @@ class Sender:
         )
 
     def traffic(self) -> tuple[ClassTraffic, ...]:
-        """Return what became of the messages of each class, in their order."""
+        """Return the message counters of each traffic class, in class order."""
         traffic = self._outbox.traffic(self.now_ns)
         if self.radio.budget is None:
             return traffic

@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for the shared state."""
+"""Runtime inputs and outputs of the shared state."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 @value
 class SharedRequest(FeatureInput):
     """
-    Somebody at this robot wants the shared state changed.
+    Local request to change the shared state.
 
-    :param request_id: it is done once for each; '': each time.
+    :param request_id: idempotency key; '' disables deduplication.
     """
 
     key: int
@@ -25,9 +25,9 @@ class SharedRequest(FeatureInput):
 @value
 class SharedReadRequest(FeatureInput):
     """
-    Somebody at this robot reads the shared state.
+    Local request to read the shared state.
 
-    :param name: this key alone; '': those that begin with `prefix`, above `after`.
+    :param name: key to read; '' reads the keys that start with `prefix` and sort after `after`.
     """
 
     key: int
@@ -39,7 +39,7 @@ class SharedReadRequest(FeatureInput):
 
 @value
 class SharedWatchRequest(FeatureInput):
-    """Somebody at this robot watches the keys of the shared state that begin so, from now on."""
+    """Local request to watch future changes of the shared keys that start with `prefix`."""
 
     key: int
     prefix: str
@@ -47,7 +47,7 @@ class SharedWatchRequest(FeatureInput):
 
 @value
 class SharedWatchAck(FeatureInput):
-    """Somebody has taken this many of the events of a watch, and has room for as many."""
+    """Acknowledgement of `count` watch events, which frees capacity for as many more."""
 
     key: int
     count: int
@@ -55,7 +55,7 @@ class SharedWatchAck(FeatureInput):
 
 @value
 class SharedWatchCancelled(FeatureInput):
-    """The one that watched no longer does; nothing follows."""
+    """Cancellation of a watch; it has no response."""
 
     key: int
 
@@ -68,11 +68,11 @@ SharedInput = (
 @value
 class SharedResponse(FeatureOutput):
     """
-    The outcome of a SharedRequest; always follows.
+    Response to a SharedRequest; always sent.
 
-    :param status: DECIDED where it is done and durable here; REFUSED where it is not; UNKNOWN where
-        the disk did not take it in time, but may yet.
-    :param found: False where there was nothing to take away.
+    :param status: DECIDED if the change is applied and persisted locally; REFUSED if it is not
+        applied; UNKNOWN if it was not persisted in time but still may be.
+    :param found: False if there was nothing to remove.
     """
 
     key: int
@@ -84,9 +84,9 @@ class SharedResponse(FeatureOutput):
 @value
 class SharedReadResponse(FeatureOutput):
     """
-    The outcome of a SharedReadRequest; always follows.
+    Response to a SharedReadRequest; always sent.
 
-    :param more: there are more keys, behind the last of these.
+    :param more: whether more keys follow the last item.
     """
 
     key: int
@@ -96,7 +96,7 @@ class SharedReadResponse(FeatureOutput):
 
 @value
 class SharedEvent:
-    """How a key of the shared state stands after changes; no items: it is gone."""
+    """Current value of a changed shared key; no items means that it was removed."""
 
     key: str
     items: tuple[crdt.Item, ...]
@@ -105,9 +105,9 @@ class SharedEvent:
 @value
 class SharedNotification(FeatureOutput):
     """
-    What a watch asked for: how keys that changed stand now; SharedWatchAck is to follow.
+    Current values of the changed keys of a watch; must be acknowledged with SharedWatchAck.
 
-    Each key is told once for all that happened to it meanwhile.
+    Several changes to one key are merged into one event.
     """
 
     key: int

@@ -1,13 +1,13 @@
 """
-The shared state at one robot: its replica, its users, its records, and its robots that are gone.
+Shared state on one robot: the replica, local requests, persistence and departed robots.
 
-What a user writes is answered when it is durable here; it leaves for the others only then. It waits
-for nobody else, so a robot that is cut off goes on. While the disk is full nothing can be written
-here, and what came from others is kept when there is room again.
+A local write is acknowledged, and sent to peers, only once it is persisted here. It does not wait
+for any peer, so a disconnected robot keeps working. While the disk is full, local writes are
+refused, and peers' writes are persisted once space is available.
 
-That robots are gone is settled by the replicated log (protocols/crdt/settlement.py): the leader
-puts the record into the committed key-value store, under SETTLED_KEY, if the one of the level
-before stands there. Where there is no quorum nobody is settled, and nothing else waits for it.
+Departed robots are settled through the replicated log (protocols/crdt/settlement.py): the leader
+puts the record into the committed key-value store under SETTLED_KEY, provided that the key holds
+the previous level. Without a quorum no robot is settled, but nothing else is blocked.
 """
 
 from __future__ import annotations
@@ -42,29 +42,28 @@ from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Receipt
 
 SHARED_MESSAGES = crdt.MESSAGE_TYPES
-# Where the record of the newest level stands in the committed key-value store; its version is the
-# level.
+# Key of the latest settlement record in the committed key-value store; its version is the level.
 SETTLED_KEY = 'swarm_consensus/shared_state/settled'
-# Key of the request by which this robot proposes a record; those of users are not negative.
+# Request key of this robot's settlement proposal; user request keys are never negative.
 PROPOSAL = -1
 REQUEST_ID_CHARACTERS_MAX = 256
-# From this format on robots tell each other which requests to counters they have done, of so many
-# in the whole swarm.
+# From this format on, robots exchange the ids of completed counter requests, up to REQUESTS_MAX per
+# swarm.
 REQUESTS_FORMAT = 9
 REQUESTS_MAX = 2048
-# Writes that wait at this robot; one more is refused.
+# Maximum number of pending writes; further writes are refused.
 WAITING_MAX = 4096
-# Most that one answer to a read holds; the reader goes on behind the last key.
+# Limits of one read response; the reader continues after the last key.
 READ_COUNT_MAX = 10_000
 READ_BYTES_MAX = 1_000_000
-# How long the end of an answer is waited for, or longer where digests are farther apart.
+# Timeout for the complete answer to a pull; at least one digest interval is used.
 PULL_TIMEOUT_NS = SECOND // 2
-# Room in a frame for what goes with a message.
+# Bytes of a frame reserved for message overhead.
 FRAME_OVERHEAD_BYTES = 2_000
-# A robot that is gone is settled when nothing new came from it between two looks, which are so many
-# digests apart.
+# Digest intervals between checks. A departed robot is settled if nothing new arrived from it
+# between two checks.
 LOOK_DIGESTS = 20
-# Keys that a notice names.
+# Maximum number of keys listed in a notice.
 NAMED_MAX = 10
 
 
@@ -88,7 +87,7 @@ def replica_config(config: RuntimeConfig) -> crdt.ReplicaConfig:
 
 
 class SharedFeature(Feature):
-    """The part of a robot for the shared state."""
+    """Runtime feature for the shared state."""
 
     requests = get_args(SharedInput)
     messages = SHARED_MESSAGES
@@ -102,8 +101,8 @@ class SharedFeature(Feature):
         self._sender = core.sender
         self._proposals = core.proposals
         self._storage = core.storage
-        # Milliseconds since 1970 where the clock was right, and so the beginning of the time by
-        # which concurrent writes are ordered.
+        # Origin of the timestamps that order concurrent writes: milliseconds since 1970, if the
+        # clock was correct.
         self._origin_ms = core.incarnation - core.now_ns // MILLISECOND
         _, records = split_records(core.records)
         image, self._requests = restored(records)
@@ -111,11 +110,12 @@ class SharedFeature(Feature):
             replica_config(config), core.incarnation, core.random_for('shared'), image
         )
         self._watches = SharedWatches()
-        # Writes that wait until the replica is ready, and those done that are not durable yet.
+        # Writes waiting for the replica to become ready, and applied writes that are not persisted
+        # yet.
         self._early: deque[tuple[SharedRequest, int]] = deque()
         self._waiting: dict[int, tuple[int, bool]] = {}
         self._held: crdt.Effects | None = None
-        # Whether anything has happened since the effects were last looked at.
+        # Whether anything has happened since the effects were last taken.
         self._stirred = True
         self._version = 0
         self._look_period_ns = LOOK_DIGESTS * config.shared_digest_ns
@@ -124,23 +124,23 @@ class SharedFeature(Feature):
 
     @property
     def held(self) -> bool:
-        """Return whether the disk is full and nothing can be written here."""
+        """Return whether writes are blocked because the disk is full."""
         return self._held is not None
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, something could be due by time alone."""
+        """Return the number of ticks, at least 1, until a timer may be due."""
         if self._held is not None or self._early or self._waiting:
             return 1
         return self.replica.idle_ticks
 
     def dropped(self) -> dict[str, int]:
-        """Return how many messages were not taken in, by the reason."""
+        """Return the number of dropped messages by reason."""
         return {f'SHARED_{name}': count for name, count in self.replica.dropped.items()}
 
     # -- users ------------------------------------------------------------------------------------
 
     def handle(self, request: SharedInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request in; what is only read is answered at once."""
+        """Process a request; reads are answered immediately."""
         self._stirred = True
         if isinstance(request, SharedRequest):
             self._change(request, self._sender.overloaded(TrafficClass.BELIEF), now_ns, outputs)
@@ -164,7 +164,7 @@ class SharedFeature(Feature):
         elif len(request.request_id) > REQUEST_ID_CHARACTERS_MAX:
             reason = f'the request id has more than {REQUEST_ID_CHARACTERS_MAX} characters'
         elif found is not None:
-            # Asked again; what it did may not be durable yet.
+            # Duplicate request; the original write may not be persisted yet.
             self._waiting[request.key] = (now_ns + request.timeout_ns, found)
             return
         elif self._held is not None:
@@ -205,7 +205,7 @@ class SharedFeature(Feature):
         return SharedReadResponse(request.key, items, more)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the requests whose deadline has passed."""
+        """Expire the requests whose deadline has passed."""
         if not self._early and not self._waiting:
             return
         while self._early and self._early[0][1] <= now_ns:
@@ -221,14 +221,14 @@ class SharedFeature(Feature):
     def _milliseconds(self, now_ns: int) -> int:
         return self._origin_ms + now_ns // MILLISECOND
 
-    # -- the others -------------------------------------------------------------------------------
+    # -- peers -------------------------------------------------------------------------------------
 
     def receive(
         self, receipt: Receipt[object], message: crdt.Message, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take in a message of the shared state."""
+        """Process a shared state message from a peer."""
         if isinstance(message, crdt.Pull) and self._sender.waits(TrafficClass.BULK):
-            # Answers wait for the byte budget; who lacks something asks again.
+            # Earlier answers are still waiting for the byte budget; the peer will pull again.
             self.replica.dropped['BUSY'] += 1
         elif self._held is None:
             self._stirred = True
@@ -236,22 +236,22 @@ class SharedFeature(Feature):
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
-        Let ticks pass.
+        Advance the timers by `ticks`.
 
-        :param ticks_max: most that are made up for after a pause.
+        :param ticks_max: maximum number of ticks to catch up on after a pause.
         """
         if self._held is not None or self.replica.pass_time(min(ticks, ticks_max)) or self._early:
             self._stirred = True
 
     def look_around(self) -> None:
-        """Compare with the others soon: a robot was away."""
+        """Schedule an early comparison with the peers because a robot has reconnected."""
         self._stirred = True
         self.replica.look_around()
 
-    # -- what follows -----------------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Carry out what the replica wants, in the order that its effects ask for."""
+        """Execute the replica's effects in the required order."""
         if not self._stirred and self._held is None:
             return
         self._stirred = False
@@ -280,7 +280,7 @@ class SharedFeature(Feature):
         outputs += self._watches.take(lambda key: crdt.items_at(self.replica.state, key))
 
     def _keep(self, effects: crdt.Effects, outputs: list[Output]) -> bool:
-        """Make durable what must be before anything leaves; returns whether it is."""
+        """Persist the effects before anything is sent; return whether that succeeded."""
         if effects.keep is not None:
             try:
                 records = records_of(effects.keep)
@@ -296,10 +296,10 @@ class SharedFeature(Feature):
             self._held = None
         return True
 
-    # -- robots that are gone ---------------------------------------------------------------------
+    # -- departed robots ---------------------------------------------------------------------------
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
-        """Take over what the log has settled, and propose to settle robots that are gone."""
+        """Apply committed settlements, and propose one for departed robots."""
         item = self._state.keyvalue.get(SETTLED_KEY)
         if item is not None and item.version != self._version:
             self._version = item.version
@@ -311,7 +311,7 @@ class SharedFeature(Feature):
         if now_ns < self._look_ns:
             return
         self._look_ns = now_ns + self._look_period_ns
-        # One robot is enough to propose.
+        # Only the leader needs to propose.
         leads = self._raft.role is Role.LEADER
         if not leads or self._held is not None or not self.replica.used:
             return
@@ -322,7 +322,8 @@ class SharedFeature(Feature):
                 return False
             silence_ns, _ = self._members.silence(robot, now_ns)
             if robot not in self._config.robots:
-                # A guest that was never heard here, or is forgotten, or no guest at all.
+                # Without open membership an unlisted robot is gone; so is an unseen or forgotten
+                # guest.
                 if not self._config.open_membership or silence_ns < 0:
                     return True
             return 0 < retire_ns < silence_ns
@@ -344,7 +345,7 @@ class SharedFeature(Feature):
 
 
 def _tell_lost(effects: crdt.Effects, outputs: list[Output]) -> None:
-    """Tell people what was given up."""
+    """Warn the operator about discarded writes."""
     if effects.lost:
         text = (
             f'this robot was away for so long that {len(effects.lost)} of its last writes to the '

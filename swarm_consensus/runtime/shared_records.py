@@ -1,9 +1,9 @@
 """
-How the shared state is kept: one record for each live write, under its dot, and one for the rest.
+Storage format of the shared state: one record per live write, keyed by its dot, and one for the
+rest.
 
-The records stand beside those of agreements, in the same table, and are written in the same way: a
-batch as a whole or not at all. Where the store was lost or damaged there are none, and the replica
-begins under a new name.
+The records share a table with the agreement records and are also written in atomic batches. If the
+store was lost or corrupted, there are no records and the replica starts under a new name.
 """
 
 from __future__ import annotations
@@ -35,15 +35,15 @@ class KeptWrite:
     content: bytes
 
 
-# On disk for years: kinds never change their number, their fields or their meaning.
+# Persistent format: never change the number, fields or meaning of a kind.
 _WRITES: Codec[KeptWrite] = Codec({1: KeptWrite})
 _STANDINGS: Codec[crdt.Standing] = Codec({1: crdt.Standing})
-# In the committed key-value store for as long.
+# Also persistent: stored in the committed key-value store.
 SETTLEMENTS: Codec[crdt.Settlement] = Codec({1: crdt.Settlement})
 
 
 def records_of(keep: crdt.Keep) -> list[Record]:
-    """Return what makes a batch durable."""
+    """Return the records that persist a batch."""
     records = [
         Record(
             f'{_PREFIX}{writer}/{sequence}',
@@ -58,7 +58,7 @@ def records_of(keep: crdt.Keep) -> list[Record]:
 
 
 def split_records(records: Iterable[Record]) -> tuple[list[Record], list[Record]]:
-    """Return the records of agreements, and those of the shared state."""
+    """Split records into agreement records and shared state records."""
     others: list[Record] = []
     shared: list[Record] = []
     for record in records:
@@ -71,10 +71,10 @@ def split_records(records: Iterable[Record]) -> tuple[list[Record], list[Record]
 
 def restored(records: Iterable[Record]) -> tuple[crdt.Image | None, RecentRequests]:
     """
-    Return what the replica was, None where it was nothing, and which requests were done.
+    Return the stored replica image (None if absent) and the completed requests.
 
-    :param records: those of the shared state.
-    :raises MalformedError: a record is none that this package wrote.
+    :param records: the shared state records.
+    :raises MalformedError: if a record is malformed.
     """
     writes: list[Record] = []
     requests: list[Record] = []

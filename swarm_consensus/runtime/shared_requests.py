@@ -1,9 +1,9 @@
 """
-Which changes of the shared state were done already, for clients that ask again.
+Deduplication of retried changes to the shared state.
 
-A client that got no answer repeats its request, also to a robot that was rebooted meanwhile. What
-it asked for is done once: the id of a request is durable together with what it did. The newest are
-kept, in a ring of records of their own.
+A client that gets no response retries, possibly after the robot has rebooted. The change is still
+applied only once, because the request id is persisted together with its effect. The most recent ids
+are kept in a ring buffer of records.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ REMEMBERED_MAX = 1024
 @value
 class DoneRequest:
     """
-    A request that was done.
+    A completed request.
 
-    :param number: counts them at this robot, over all boots.
-    :param found: what was answered.
+    :param number: sequence number on this robot, across all boots.
+    :param found: the `found` value of the response.
     """
 
     number: int
@@ -38,10 +38,10 @@ _REQUESTS: Codec[DoneRequest] = Codec({1: DoneRequest})
 
 class RecentRequests:
     """
-    The newest requests that were done.
+    Cache of the most recently completed requests.
 
-    :param records: of the ring, as the store gave them back.
-    :raises MalformedError: a record is none that this package wrote.
+    :param records: records of the ring buffer, as restored from the store.
+    :raises MalformedError: if a record is malformed.
     """
 
     def __init__(self, records: Iterable[Record]) -> None:
@@ -52,11 +52,11 @@ class RecentRequests:
         self._unkept: list[Record] = []
 
     def outcome(self, request_id: str) -> bool | None:
-        """Return what was answered to a request that was done; None: it is not known to be."""
+        """Return the result of a completed request, or None if the id is unknown."""
         return self._found.get(request_id)
 
     def done(self, request_id: str, found: bool) -> None:
-        """Remember a request that was done just now."""
+        """Record a request that has just completed."""
         self._number += 1
         self._found[request_id] = found
         if len(self._found) > REMEMBERED_MAX:
@@ -74,5 +74,5 @@ class RecentRequests:
         return tuple(self._unkept)
 
     def kept(self) -> None:
-        """Note that they are."""
+        """Mark the pending records as persisted."""
         self._unkept.clear()

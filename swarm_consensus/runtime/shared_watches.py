@@ -1,9 +1,9 @@
 """
-Watches of the shared state: which keys changed, for those who asked, at one robot.
+Local watches of the shared state, which report changed keys to subscribers.
 
-A watch remembers keys, not changes: what it is told is how a key stands when there is room for it.
-So one that is slow misses what stood between, and never the newest, and takes no more room than the
-state itself.
+A watch tracks keys rather than changes, and reports a key's current value when it has capacity. A
+slow subscriber therefore misses intermediate values but never the latest one, and a watch uses no
+more memory than the state itself.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from swarm_consensus.protocols import crdt
 from swarm_consensus.runtime.shared_events import SharedEvent, SharedNotification
 
 WATCHES_MAX = 256
-# Most that is told to a watch and not taken yet.
+# Maximum number of unacknowledged events per watch.
 UNTAKEN_MAX = 1_000
 
 
 class _Watch:
-    """One watch, and the keys that it is still to be told of, each once, oldest first."""
+    """One watch and its unreported keys, without duplicates and oldest first."""
 
     __slots__ = ('keys', 'prefix', 'untaken')
 
@@ -30,41 +30,41 @@ class _Watch:
 
 
 class SharedWatches:
-    """Who watches what."""
+    """Registry of the shared state watches."""
 
     def __init__(self) -> None:
         self._watches: dict[int, _Watch] = {}
         self._news = False
 
     def add(self, key: int, prefix: str) -> bool:
-        """Begin to watch; returns False where there are too many."""
+        """Add a watch; return False if there are too many."""
         if len(self._watches) >= WATCHES_MAX and key not in self._watches:
             return False
         self._watches[key] = _Watch(prefix)
         return True
 
     def cancel(self, key: int) -> None:
-        """End a watch, if there is one of this key."""
+        """Remove the watch with this key, if any."""
         self._watches.pop(key, None)
 
     def taken(self, key: int, count: int) -> None:
-        """Note that there is room for so many more events."""
+        """Record the acknowledgement of `count` events."""
         watch = self._watches.get(key)
         if watch is not None:
             watch.untaken = max(0, watch.untaken - max(0, count))
             self._news = True
 
     def changed(self, keys: Iterable[str]) -> None:
-        """Note that keys changed."""
+        """Record changed keys."""
         for watch in self._watches.values():
             for key in keys:
                 if key.startswith(watch.prefix):
-                    # What waits already keeps its turn.
+                    # A key that is already queued keeps its position.
                     watch.keys[key] = None
             self._news = True
 
     def take(self, read: Callable[[str], tuple[crdt.Item, ...]]) -> list[SharedNotification]:
-        """Return what is to be told now."""
+        """Return the notifications to send now."""
         if not self._news:
             return []
         self._news = False

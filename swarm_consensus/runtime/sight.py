@@ -1,10 +1,10 @@
 """
-What a robot sees: whether its beliefs about each subject count, and if not, why.
+Belief diagnostics: whether a robot's beliefs on each subject are accepted, and if not, why.
 
-A belief that is refused leaves no trace in a decision, so a robot whose camera has a clock of its
-own looks like one that has nothing to say. This part looks at the beliefs themselves, whatever the
-level of their subject and however far it is decided, and tells what keeps them from counting: once,
-again when the reason changes, and when it is over.
+A rejected belief leaves no trace in a decision, so a robot with an unsynchronized camera clock
+looks like one without observations. This module inspects the beliefs themselves, regardless of the
+subject's level and decision state. It reports a problem when it appears, when its reason changes
+and when it is resolved.
 """
 
 from __future__ import annotations
@@ -24,33 +24,35 @@ from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.subject_events import BeliefSeen, InferenceUpdate
 
-# Beliefs come, as long as one that counts is not older. A single late one among them is no trouble.
+# Beliefs count as arriving if the last accepted one is at most this old; a single late belief is
+# then ignored.
 RECENT_NS = 5 * SECOND
-# Others have had evidence for so long, and this robot never any.
+# Warn if peers have had evidence for this long and this robot has never had any.
 GRACE_NS = 5 * SECOND
-# inference_node tells every second of the machine's clock how it fares; a simulation may be faster.
+# Timeout of the inference_node status, which is published every wall clock second; simulated time
+# may run faster.
 TOLD_NS = 30 * SECOND
-# A robot without evidence says why, again and again while it is so.
+# Interval at which a robot without evidence repeats the reason.
 REASON_REPEAT_NS = 5 * SECOND
 REASON_AGE_MAX_NS = 3 * REASON_REPEAT_NS
 REASON_CHARACTERS_MAX = 200
-# A stamp of so long ago is that of a message that was never given one.
+# A belief this old is assumed to have an unset timestamp.
 UNSTAMPED_NS = 20 * 365 * 86_400 * SECOND
-# Beliefs that are too old must have come for so long without one that counts.
+# Stale beliefs are reported only after this long without an accepted one.
 AGED_NS = SECOND
-# What belongs to no subject is over when it has not come for so long.
+# A problem without a subject is cleared if it has not recurred for this long.
 UNNAMED_NS = 60 * SECOND
 AGE = 'age'
 _NUMBERS = re.compile(r'[0-9.]+')
 DIFFERS = 'differs'
 NAMES_SHOWN = 5
 NAME_CHARACTERS_SHOWN = 40
-# How a robot sees, in tables; else there are a few words on what is wrong.
+# Status values for tables; any other value is a short problem description.
 COMES = 'yes'
 NOTHING = '-'
 LAST = 'last belief '
 
-# What evidence of others has to be like so that its labels are those of this robot.
+# Results which show that a peer's evidence has the same labels as ours.
 _FITS = (EvidenceResult.ACCEPTED, EvidenceResult.OLD, EvidenceResult.STALE, EvidenceResult.CLOSED)
 _DIFFERS = (EvidenceResult.WRONG_LABELS, EvidenceResult.BAD_VALUES)
 
@@ -58,9 +60,9 @@ _DIFFERS = (EvidenceResult.WRONG_LABELS, EvidenceResult.BAD_VALUES)
 @value
 class NoEvidence:
     """
-    The sender has no evidence that counts, or has some again.
+    Notification that the sender has no usable evidence, or has some again.
 
-    :param reason: why, in a few words; '': it has.
+    :param reason: short reason; '' if the sender has evidence again.
     """
 
     reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
@@ -69,11 +71,11 @@ class NoEvidence:
 @value
 class Trouble:
     """
-    Why evidence does not count.
+    A reason why evidence is rejected.
 
-    :param kind: it is told again when this changes.
-    :param brief: a few words for tables.
-    :param advice: what it means, and what to do.
+    :param kind: problem category; the problem is reported again when it changes.
+    :param brief: short description for tables.
+    :param advice: explanation and suggested fix.
     """
 
     kind: str
@@ -82,13 +84,13 @@ class Trouble:
 
     @property
     def text(self) -> str:
-        """Return all of it."""
+        """Return the full message."""
         return f'{self.brief}: {self.advice}' if self.advice else self.brief
 
 
 @dataclass(slots=True)
 class _Own:
-    """The beliefs of this robot that one policy serves."""
+    """State of this robot's beliefs under one policy."""
 
     counted_ns: int | None = None
     trouble: Trouble | None = None
@@ -98,14 +100,14 @@ class _Own:
 
 @dataclass(slots=True)
 class _Others:
-    """Evidence of other robots: since when there is some, and whether the newest of each fits."""
+    """Peer evidence: when it first appeared, and whether each peer's latest labels match."""
 
     since_ns: int
     fits: dict[str, bool] = field(default_factory=dict)
 
 
 def seconds(time_ns: int) -> str:
-    """Return a time for people."""
+    """Format a duration for display."""
     time_s = time_ns / SECOND
     for unit, size in (('days', 86_400), ('h', 3_600), ('min', 60)):
         if time_s >= 2 * size:
@@ -114,19 +116,19 @@ def seconds(time_ns: int) -> str:
 
 
 def listed(robots: Collection[str]) -> str:
-    """Return the names of robots, of many the first."""
+    """Format a list of robot names, truncating long lists."""
     shown = ', '.join(sorted(robots)[:NAMES_SHOWN])
     more = len(robots) - NAMES_SHOWN
     return f'{shown} and {more} more' if more > 0 else shown
 
 
 def is_blind(sees: str) -> bool:
-    """Return whether `Sight.sees` says that something is to be mended."""
+    """Return whether a `Sight.sees` value indicates a problem to fix."""
     return sees not in ('', COMES, NOTHING) and not sees.startswith(LAST)
 
 
 def trouble_of(belief: BeliefSeen, policy: Policy | None) -> Trouble | None:
-    """Return why a belief of this robot does not count by itself; None: it does."""
+    """Return why a local belief is invalid, or None if it is valid."""
     if policy is None:
         return Trouble(
             'subject',
@@ -172,11 +174,11 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> Trouble | None:
 
 
 def _age_limit(policy: Policy) -> tuple[int, str]:
-    """Return the age beyond which beliefs are of no use, 0 for none, and what sets it."""
+    """Return the maximum belief age (0 for no limit) and the setting that defines it."""
     age_max_ns, deadline_ns = policy.evidence_age_max_ns, policy.deadline_ns
     pooled = policy.level is not Level.AGREED and policy.gossip is Gossip.EXACT
     if pooled and policy.quorum > 1 and not 0 < age_max_ns <= deadline_ns:
-        # The round would be over before anybody else could speak in it.
+        # An older belief would end the round before any peer could contribute.
         return deadline_ns, 'deadline'
     return age_max_ns, 'evidence_age_max'
 
@@ -196,11 +198,11 @@ _GUEST = Trouble(
 
 class Sight:
     """
-    Of one robot.
+    Belief diagnostics of one robot.
 
-    :ivar sees: for tables: COMES, LAST with the time since then, or in a few words why it does not;
-        NOTHING: no robot that is heard has any evidence.
-    :ivar problems: the same in full, and what is wrong with the evidence of others.
+    :ivar sees: status for tables: COMES, LAST plus the elapsed time, a short problem description,
+        or NOTHING if no reachable robot has evidence.
+    :ivar problems: full problem descriptions, including problems with peers' evidence.
     """
 
     def __init__(self, config: RuntimeConfig) -> None:
@@ -212,32 +214,32 @@ class Sight:
         self._others: dict[str, _Others] = {}
         self._told: dict[str, tuple[Trouble | None, int]] = {}
         self._alive: Collection[str] = ()
-        # Why others have no evidence, and when they said so.
+        # Each peer's reported reason for having no evidence, and the time of the report.
         self._reasons: dict[str, tuple[str, int]] = {}
-        # What this robot has told them of itself, and when.
+        # This robot's last announced reason, and when it was sent.
         self._reason = ''
         self._stretch = 1
         self._reason_ns = 0
         self._now_ns = 0
-        # What was told to people, by what it is about.
+        # Kind of each problem already reported to the operator, by topic.
         self._said: dict[str, str] = {}
         self.sees = NOTHING
         self.problems: tuple[str, ...] = ()
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def own(self, belief: BeliefSeen, serves: bool, now_ns: int) -> None:
         """
-        Look at a belief of this robot.
+        Inspect a belief of this robot.
 
-        :param serves: whether evidence of this robot counts for its subject at all.
+        :param serves: whether this robot may contribute evidence to the subject at all.
         """
         policy = self._policies.find(belief.subject)
         trouble = trouble_of(belief, policy) if serves else _GUEST
         self._note('' if policy is None else policy.name, trouble, now_ns)
 
     def unreadable(self, now_ns: int) -> None:
-        """Note that something came that is no belief."""
+        """Record a belief message that could not be decoded."""
         self._note('', _UNREADABLE, now_ns)
 
     def _note(self, name: str, trouble: Trouble | None, now_ns: int) -> None:
@@ -253,13 +255,13 @@ class Sight:
             own.trouble, own.troubled_ns = trouble, now_ns
 
     def heard_of(self, subject: str, now_ns: int) -> None:
-        """Note that somebody has evidence on a subject."""
+        """Record that some robot has evidence on a subject."""
         policy = self._policies.find(subject)
         if policy is not None:
             self._others.setdefault(policy.name, _Others(now_ns))
 
     def other(self, robot: str, subject: str, outcome: EvidenceResult, now_ns: int) -> None:
-        """Note what became of evidence of another robot."""
+        """Record the result of a peer's evidence."""
         self.heard_of(subject, now_ns)
         policy = self._policies.find(subject)
         if policy is None or outcome not in _FITS + _DIFFERS:
@@ -269,32 +271,32 @@ class Sight:
             fits[robot] = outcome in _FITS
 
     def depart(self, robots: Collection[str]) -> None:
-        """Forget robots that are gone."""
+        """Forget departed robots."""
         for others in self._others.values():
             for robot in robots:
                 others.fits.pop(robot, None)
 
     def told(self, update: InferenceUpdate, now_ns: int) -> None:
-        """Note how an inference_node of this robot fares."""
+        """Record the status of a local inference_node."""
         policy = self._policies.find(update.subject)
         if policy is not None:
             brief, _, advice = update.problem.partition(': ')
             trouble = Trouble('told', brief, advice) if brief else None
             self._told[policy.name] = trouble, now_ns
 
-    # -- what is told -----------------------------------------------------------------------------
+    # -- reports -----------------------------------------------------------------------------------
 
     def look(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         """
-        Find out how all stands, and tell people what has changed.
+        Update the status and report changes to the operator.
 
-        :param alive: robots that are heard.
+        :param alive: the reachable robots.
         """
         self._alive = alive
         self._now_ns = now_ns
         troubles: dict[str, Trouble] = {}
         problems: list[str] = []
-        # Why not, the worst first; then that it does.
+        # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
         for name in sorted({*self._own, *self._told, *self._others}):
             own, differs = self._own_trouble(name, now_ns), self._difference(name)
@@ -312,10 +314,11 @@ class Sight:
 
     def missing(self, subject: str, voters: Collection[str]) -> str:
         """
-        Return in words whose evidence on a subject there is none of, and why as far as it is known.
+        Describe which robots have no evidence on a subject, and why if known.
 
-        :param voters: robots that have some.
-        :returns: to be put behind a reason; '': nobody's, or who it is cannot be known.
+        :param voters: robots that have evidence.
+        :returns: suffix for a reason; '' if no evidence is missing or the robots cannot be
+            identified.
         """
         policy = self._policies.find(subject)
         if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
@@ -328,7 +331,7 @@ class Sight:
         return f'; none of {listed(found)}' if found else ''
 
     def _why(self, robot: str) -> str:
-        """Return why there is no evidence of a robot; '': it is not known."""
+        """Return why a robot has no evidence, or '' if the reason is unknown."""
         if robot == self._robot:
             return self.sees if is_blind(self.sees) else ''
         if robot not in self._alive:
@@ -336,13 +339,13 @@ class Sight:
         reason, told_ns = self._reasons.get(robot, ('', 0))
         return reason if self._now_ns - told_ns <= REASON_AGE_MAX_NS * self._stretch else ''
 
-    # -- what robots tell each other --------------------------------------------------------------
+    # -- peer messages -----------------------------------------------------------------------------
 
     def message_due(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
-        """Return what to tell the others now, if anything; `stretch` as in `Overlay`."""
+        """Return the message to broadcast now, if any; see `Overlay` for `stretch`."""
         self._stretch = stretch
         reason = self.sees[:REASON_CHARACTERS_MAX] if is_blind(self.sees) else ''
-        # A time that goes on is no news.
+        # Ignore changes in numbers, such as elapsed times.
         same = _NUMBERS.sub('', reason) == _NUMBERS.sub('', self._reason)
         if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS * stretch):
             return None
@@ -350,16 +353,16 @@ class Sight:
         return NoEvidence(reason)
 
     def receive(self, robot: str, message: NoEvidence, now_ns: int) -> None:
-        """Take in why another robot has no evidence."""
+        """Record a peer's reason for having no evidence."""
         self._reasons.pop(robot, None)
         if message.reason and len(self._reasons) < self._others_max:
             reason = ''.join(char for char in message.reason if char.isprintable())
             self._reasons[robot] = (reason, now_ns)
 
-    # -- how it stands ----------------------------------------------------------------------------
+    # -- status ------------------------------------------------------------------------------------
 
     def _state(self, name: str, trouble: Trouble | None, now_ns: int) -> tuple[str, int]:
-        """Return a state for tables, and its place among those of other subjects."""
+        """Return a subject's status for tables and its rank among the subjects."""
         own = self._own.get(name)
         if trouble is not None and (not trouble.kind.startswith(DIFFERS) or self._is_odd(name)):
             return trouble.brief, 0
@@ -370,7 +373,7 @@ class Sight:
         return f'{LAST}{seconds(now_ns - own.counted_ns)} ago', 1
 
     def _own_trouble(self, name: str, now_ns: int) -> Trouble | None:
-        """Return what is wrong with the beliefs of this robot that one policy serves."""
+        """Return the problem, if any, with this robot's beliefs under one policy."""
         own, told, others = self._own.get(name), self._told.get(name), self._others.get(name)
         if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
             return Trouble(
@@ -389,19 +392,19 @@ class Sight:
             )
         if own.trouble is None or (own.trouble.kind == AGE and now_ns - own.begun_ns < AGED_NS):
             return None
-        # Nothing that counts can come on a subject that there is not.
+        # An unknown subject can never have an accepted belief, so use a timeout alone.
         quiet_ns = RECENT_NS if name else UNNAMED_NS
         if now_ns - own.troubled_ns > quiet_ns and (not name or _recent(own, now_ns)):
             own.trouble = None
         return own.trouble
 
     def _told_trouble(self, name: str, now_ns: int) -> Trouble | None:
-        """Return what inference_node says, which has told people itself, unless beliefs come."""
+        """Return the problem that inference_node has logged, unless beliefs are arriving."""
         trouble, _ = self._told.get(name, (None, 0))
         return None if _recent(self._own.get(name), now_ns) else trouble
 
     def _difference(self, name: str) -> Trouble | None:
-        """Return with whom this robot does not agree on the labels of a subject."""
+        """Return a problem that names the peers whose labels for a subject differ."""
         others = self._others.get(name)
         odd = [] if others is None else [each for each, fits in others.fits.items() if not fits]
         if not odd:
@@ -414,7 +417,7 @@ class Sight:
         )
 
     def _is_odd(self, name: str) -> bool:
-        """Return whether most of the others have other labels: then it is this robot."""
+        """Return whether most peers have different labels, which makes this robot the outlier."""
         fits = self._others[name].fits.values()
         return 2 * sum(fits) < len(fits)
 
@@ -428,12 +431,12 @@ class Sight:
 
 
 def _recent(own: _Own | None, now_ns: int) -> bool:
-    """Return whether beliefs that count come."""
+    """Return whether accepted beliefs have arrived recently."""
     if own is None or own.counted_ns is None:
         return False
     return now_ns - own.counted_ns <= RECENT_NS
 
 
 def evidence_of(robots: int) -> str:
-    """Return in words how many robots have evidence."""
+    """Format the number of robots that have evidence."""
     return f'evidence of {robots} robot{"" if robots == 1 else "s"}'

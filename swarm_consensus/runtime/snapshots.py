@@ -1,13 +1,13 @@
 """
-The replicated state as the bytes of a snapshot, and back.
+Serializes the replicated state to and from snapshot bytes.
 
     magic 'SWCS' | version, 1 byte | BLAKE2b of the rest, 16 bytes | image in MessagePack
 
-The image is a StateImage, or once there was a mission a StateImageWithMissions. Once there was a
-command of a further type, it is an array: that image, and for each such type its number, its state
-and its outcomes.
+The image is a StateImage, or a StateImageWithMissions once a mission has existed. Once a command of
+an extension type has been applied, it is an array of that image and each such type's number, state
+and outcomes.
 
-Equal states give equal bytes: the image has one order, and the encoder one form for each value.
+Equal states produce equal bytes: the image order and the encoding are canonical.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ VERSION = 2
 _MAGIC = b'SWCS'
 _CHECK_BYTES = 16
 _HEADER_BYTES = len(_MAGIC) + 1 + _CHECK_BYTES
-# Longer than any snapshot that is taken or sent (SNAPSHOT_BYTES_MAX of the settings).
+# Larger than any snapshot that is taken or sent (SNAPSHOT_BYTES_MAX in the settings).
 _Part = Annotated[bytes, Bounds(length_max=2**31 - 1)]
 
 
@@ -56,25 +56,25 @@ class _ImageWithTypes:
 
 
 _IMAGES: Codec[Any] = Codec({1: StateImage, 2: StateImageWithMissions, 3: _ImageWithTypes})
-# Of the state and the outcomes of each further type; made when it is first used.
+# Codec for the state and outcomes of each extension type, created on first use.
 _CODECS: dict[type[ReplicatedType], Codec[Any]] = {}
 
 
 class SnapshotError(Exception):
-    """The bytes are no snapshot that this version can read; says why."""
+    """This version cannot read the snapshot; the message gives the reason."""
 
 
 def encode_state(state: ReplicatedState) -> bytes:
-    """Return the bytes of a state."""
+    """Serialize a state as a snapshot."""
     body = _bytes(state.image(), state.types)
     return _MAGIC + bytes((VERSION,)) + _check(body) + body
 
 
 def restore_state(state: ReplicatedState, data: bytes) -> None:
     """
-    Have a state become the one of a snapshot; where that fails, it has not changed.
+    Restore a state from a snapshot; on failure the state is unchanged.
 
-    :raises SnapshotError: damaged, written by a newer version, or no snapshot at all.
+    :raises SnapshotError: if the data is corrupt, from a newer version, or not a snapshot.
     """
     try:
         state.restore(_image(data, state.types))
@@ -84,9 +84,9 @@ def restore_state(state: ReplicatedState, data: bytes) -> None:
 
 def continues(data: bytes, state: ReplicatedState) -> bool:
     """
-    Return whether a snapshot can be of the log that gave a state, further on.
+    Return whether a snapshot can be a continuation of the log that produced `state`.
 
-    :raises SnapshotError: as restore_state does.
+    :raises SnapshotError: see `restore_state`.
     """
     return descends(_image(data, state.types), state.image())
 
@@ -113,10 +113,10 @@ def _bytes(image: AnyImage, types: Sequence[type[ReplicatedType]]) -> bytes:
 
 def _opened(image: Any, types: Sequence[type[ReplicatedType]]) -> AnyImage:
     """
-    Return the image in what stands in a snapshot.
+    Decode the nested parts of a snapshot's image.
 
-    :raises MalformedError: it is not whole.
-    :raises SnapshotError: a type in it is unknown here.
+    :raises MalformedError: if a part is malformed.
+    :raises SnapshotError: if the image contains an unknown type.
     """
     if not isinstance(image, _ImageWithTypes):
         opened: AnyImage = image

@@ -1,4 +1,4 @@
-"""The connection between the stops of a robot and the mission steps that run on it."""
+"""Interlock between a robot's stops and the mission steps that run on it."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ class StepInterlock:
     """
     Shared by StopFeature and MissionFeature, which each set their own callbacks.
 
-    :param stopped: names the stops that hold at this robot; '': none does.
+    :param stopped: names of the stops active on this robot; '' if there are none.
     :param may_start: given the time, returns whether a step that is not harmless may start.
     :param on_change: called as soon as `stopped` has changed.
-    :param busy: returns whether such a step, or a goal that one has left behind, may be running.
+    :param busy: returns whether a step that is not harmless, or its orphaned goal, may be running.
     """
 
     stopped: str = ''

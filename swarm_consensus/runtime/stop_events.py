@@ -1,4 +1,4 @@
-"""What goes into the runtime and comes out of it about stops of all robots."""
+"""Runtime inputs and outputs of the fleet stop."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 @value
 class StopRequest(FeatureInput):
     """
-    Somebody at this robot stops all robots, or asks how they stand.
+    Local request to stop all robots or to query their motion state.
 
-    :param stop: whether to stop them.
-    :param timeout_ns: how long to wait until all are at rest; 0: answer what is known now.
-    :param request_id: a request that comes again with the same one does not stop again; '': none.
+    :param stop: whether to stop the robots.
+    :param timeout_ns: how long to wait for all robots to be at rest; 0 responds immediately.
+    :param request_id: idempotency key, so that a retry does not stop again; '' disables it.
     """
 
     key: int
@@ -28,11 +28,11 @@ class StopRequest(FeatureInput):
 @value
 class RobotMotion:
     """
-    How a robot of the swarm moves.
+    Motion state of one robot in the swarm.
 
-    :param motion: None: it was not heard.
-    :param reason: why it is not at rest, or not known to be, in words. It begins with `held` if
-        something other than a stop holds the robot.
+    :param motion: the motion state; None if the robot did not answer.
+    :param reason: why the robot is not known to be at rest. Starts with `held` if something other
+        than a stop holds the robot.
     """
 
     robot: str
@@ -43,9 +43,9 @@ class RobotMotion:
 @value
 class StopResponse(FeatureOutput):
     """
-    How all robots move, as they said within the last second; always follows a StopRequest.
+    Response to every StopRequest: the motion states reported within the last second.
 
-    :param stops: that hold as far as this robot knows.
+    :param stops: active stops known to this robot.
     """
 
     key: int
@@ -54,17 +54,17 @@ class StopResponse(FeatureOutput):
 
     @property
     def all_at_rest(self) -> bool:
-        """Return whether each robot has said that it is."""
+        """Return whether every robot has reported being at rest."""
         return all(each.motion is Motion.AT_REST for each in self.robots)
 
 
 @value
 class ReleaseRequest(FeatureInput):
     """
-    Somebody at this robot ends stops.
+    Local request to release stops.
 
-    :param operation: the stops; (): all that are known here.
-    :param alone: only for this robot, while it hears no majority.
+    :param operation: stops to release; () releases all that this robot knows.
+    :param alone: whether to release only this robot, while it cannot reach a majority.
     """
 
     key: int
@@ -76,7 +76,7 @@ class ReleaseRequest(FeatureInput):
 
 @value
 class ReleaseResponse(FeatureOutput):
-    """The outcome of a ReleaseRequest; always follows."""
+    """Response to a ReleaseRequest; always sent."""
 
     key: int
     status: Status
@@ -87,12 +87,12 @@ class ReleaseResponse(FeatureOutput):
 @value
 class GateUpdate(FeatureInput):
     """
-    What the velocity gate of this robot says, several times a second.
+    Report from this robot's velocity gate, sent several times per second.
 
-    :param incarnation: boot of the order that it obeys.
-    :param hold: of that order.
-    :param silence_ns: how long the robot may move without a majority; 0: for ever.
-    :param fault: why the gate holds the robot by itself; '': it does not; None: it does not say.
+    :param incarnation: incarnation in the order that the gate is obeying.
+    :param hold: hold number in that order.
+    :param silence_ns: how long the robot may move without a majority; 0 for no limit.
+    :param fault: why the gate itself holds the robot; '' if it does not; None if not reported.
     """
 
     incarnation: int
@@ -104,7 +104,7 @@ class GateUpdate(FeatureInput):
 
 @value
 class ButtonUpdate(FeatureInput):
-    """Whether this robot waits for the first message of a stop button that must keep publishing."""
+    """Reports whether the first message of a periodic stop button is still pending."""
 
     awaited: bool
 
@@ -112,10 +112,10 @@ class ButtonUpdate(FeatureInput):
 @value
 class StopNotification(FeatureOutput):
     """
-    Whether this robot may move; after each change, and each GateUpdate.
+    Reports whether this robot may move; sent after each change and each GateUpdate.
 
-    :param stops: that hold here.
-    :param reason: why it may not move, in words; '': it may.
+    :param stops: stops active on this robot.
+    :param reason: why the robot may not move; '' if it may.
     """
 
     order: GateOrder

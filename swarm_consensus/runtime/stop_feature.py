@@ -1,5 +1,5 @@
 """
-Stopping all robots: what people ask for at one robot, what it says to the others, and its gate.
+Fleet stop on one robot: local requests, peer messages and the velocity gate.
 
 A new stop goes to the gate and to the other robots first. It is written to the disk, which may be
 slow, in a later step; until then the robot does not report that it is at rest.
@@ -53,16 +53,16 @@ from swarm_consensus.storage import StorageFull
 from swarm_consensus.transport.frame import DIRECT_FORMAT
 from swarm_consensus.transport.guard import Receipt
 
-# How long an answer about the motion of a robot counts, and how long that robot then stays at rest.
+# How long a motion report is valid, and how long a robot stays at rest after reporting rest.
 VALID_NS = SECOND
 GRACE_NS = 3 * SECOND // 2
 ASK_NS = SECOND // 5
 REPEAT_NS_MAX = SECOND
 LISTEN_NS = 3 * SECOND
 GATE_NS = SECOND // 2
-# After so long without the leader, a robot in a large swarm pings the voters, at this interval.
+# After PING_AFTER_NS without the leader, a robot in a large swarm pings the voters every PING_NS.
 PING_AFTER_NS, PING_NS = SECOND // 4, SECOND // 10
-# Ids of requests that are remembered.
+# Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
 
 _MAJORITY_HEARD = (
@@ -91,7 +91,7 @@ RELEASE = OperationKind(
 
 
 class StopFeature(Feature):
-    """The part of a robot for stops of all robots."""
+    """Runtime feature for the fleet stop."""
 
     requests = (ReleaseRequest,)
     requests_at_boot = (StopRequest, GateUpdate, ButtonUpdate)
@@ -125,8 +125,8 @@ class StopFeature(Feature):
         self._interlock = interlock = core.interlock
         self.fleet = FleetStop(settings, kept_stops(core.records), lambda: interlock.busy())
         interlock.may_start = self._step_may_start
-        # Of each request: when it ends, and the first question whose answers count; those who only
-        # want to know how the robots move take any that still count, and these are from 0.
+        # Deadline and lowest accepted question number of each request; status queries use 0 and
+        # accept any valid answer.
         self._waiting: dict[int, tuple[int, int]] = {}
         self._requests: dict[str, None] = {}
         self._released = 0
@@ -136,7 +136,7 @@ class StopFeature(Feature):
         self._routes = StopRoutes(config.robot)
         self._ping_ns = 0
 
-    # -- people and the gate ----------------------------------------------------------------------
+    # -- local requests and the gate ---------------------------------------------------------------
 
     def handle(
         self,
@@ -144,11 +144,11 @@ class StopFeature(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take a request in; a stop holds at once."""
+        """Process a request; a stop takes effect immediately."""
         self._catch_up(now_ns)
         if isinstance(request, GateUpdate):
             ours = request.incarnation == self._incarnation
-            # A majority is missed for a moment whenever another robot begins to lead.
+            # Contact with a majority is lost briefly on every leader change.
             silence = request.silence_ns and max(1, request.silence_ns // self._config.tick_ns)
             self.fleet.gate(request.hold if ours else 0, request.motion, silence, request.fault)
             self._told = None
@@ -198,7 +198,7 @@ class StopFeature(Feature):
         self._proposals.request(RELEASE, replace(request, operation=stops), now_ns, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """Answer whoever has waited long enough with what is known."""
+        """Answer the expired requests with the states known so far."""
         for key, (deadline_ns, since) in tuple(self._waiting.items()):
             if deadline_ns <= now_ns:
                 self._answer(key, self._robots(since), outputs)
@@ -209,7 +209,7 @@ class StopFeature(Feature):
         outputs.append(StopResponse(key, self.fleet.stops, robots))
 
     def _robots(self, since: int) -> tuple[RobotMotion, ...]:
-        """Return how all robots move, by answers to a question or to later ones."""
+        """Return all robots' motion states, from answers to question `since` or later."""
         found = []
         guests = self._guests
         for robot in sorted({*self._members, *guests}):
@@ -225,7 +225,7 @@ class StopFeature(Feature):
 
     @property
     def _guests(self) -> Collection[str]:
-        """Return the robots that take no part in the log, and may move for all that."""
+        """Return the robots that are not log members but may still be moving."""
         if not self._config.open_membership:
             return ()
         heard = {robot for robot, _, _ in self._peers.heard_since(-1)} - self._peers.left
@@ -238,7 +238,7 @@ class StopFeature(Feature):
         return {*self._config.robots, *self._raft.membership.robots}
 
     def _majority_silence_ns(self, now_ns: int) -> int:
-        """Return for how long this robot has heard no majority, itself or through its leader."""
+        """Return the time since the last contact with a majority, direct or via the leader."""
         status = self._raft.status()
         voters = status.membership.voters
         missing = len(voters) // 2 + 1 - (self._config.robot in voters)
@@ -254,10 +254,10 @@ class StopFeature(Feature):
 
     @property
     def _shared(self) -> bool:
-        """Return whether all robots know what a stop is."""
+        """Return whether all robots support stops."""
         return self._state.format >= FORMATS[StopNews]
 
-    # -- the others -------------------------------------------------------------------------------
+    # -- peers -------------------------------------------------------------------------------------
 
     def receive(
         self,
@@ -266,7 +266,7 @@ class StopFeature(Feature):
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """Take in what another robot says of stops."""
+        """Process a peer's stop message."""
         self._catch_up(now_ns)
         known = self.fleet.stops
         news = message.news if isinstance(message, HoldNews) else message
@@ -284,32 +284,32 @@ class StopFeature(Feature):
         self._new_stop = known_format(self._config) >= DIRECT_FORMAT
 
     def look_around(self) -> None:
-        """Say again which stops hold: a robot is there that was away."""
+        """Resend the active stops because a robot has reconnected."""
         self.fleet.look_around()
 
-    # -- what follows -----------------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Let ticks pass; all count, as answers grow old."""
+        """Advance the clock by all ticks, ignoring `ticks_max`, since answers must expire."""
         self.fleet.pass_time(ticks)
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
-        """Look whether this robot still hears a majority."""
+        """Check whether this robot is still in contact with a majority."""
         if not self._quiet:
             self._look_at_majority(now_ns)
 
     @property
     def _quiet(self) -> bool:
-        """Return whether nothing depends on the time or on what the others do."""
+        """Return whether the state is independent of time and of other robots."""
         if not self.fleet.quiet:
             return False
-        # Whoever was told that the robot is held waits to hear that it no longer is. What a gate
-        # was told must not stay when it is gone.
+        # After reporting a hold, we must also report its end. An order for a gate must be withdrawn
+        # once that gate is gone.
         told = self._told
         return told is None or not (told.order.held or told.order.incarnation)
 
     def _catch_up(self, now_ns: int) -> None:
-        """Find out what nobody looked at while all was quiet: else the robot counts as held."""
+        """Run the majority check skipped while quiet; otherwise the robot counts as held."""
         if self._quiet:
             self._look_at_majority(now_ns)
 
@@ -324,7 +324,7 @@ class StopFeature(Feature):
                 self._sender.offer(Ping(NUMBER_BASE), others)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Take over releases, tell the others what is new, and keep it."""
+        """Apply releases, send updates to the peers and persist the stops."""
         fleet = self.fleet
         new_stop, self._new_stop = self._new_stop, False
         releases = self._state.of(StopReleases)
@@ -337,7 +337,7 @@ class StopFeature(Feature):
         for key, (_, since) in tuple(self._waiting.items()):
             robots = self._robots(since)
             wanted = (Motion.AT_REST,) if since else tuple(Motion)
-            # A guest is never heard; who waits for it waits in vain.
+            # Guests never answer, so do not wait for them.
             if all(each.motion in wanted or each.reason == _GUEST for each in robots):
                 self._answer(key, robots, outputs)
         if (fleet.talks or ticked) and self._shared:
@@ -374,14 +374,14 @@ class StopFeature(Feature):
         self._disk_full = self.fleet.unkept = False
 
     def _tell(self, outputs: list[Output]) -> None:
-        """Tell the gate whether the robot may move, where that is new or was asked for."""
+        """Notify the gate whether the robot may move, on a change or on request."""
         fleet = self.fleet
         stopped = fleet.reason if fleet.bound else ''
         if stopped != self._interlock.stopped:
             self._interlock.stopped = stopped
             self._interlock.on_change(outputs)
-        # While no gate reports, nobody keeps account of the majority: one that starts later would
-        # open by what was true before.
+        # Without a reporting gate the majority is not tracked, so a gate that starts later must not
+        # open on this stale order.
         incarnation = self._incarnation if fleet.gated else 0
         order = GateOrder(fleet.held, incarnation, fleet.hold)
         told = self._told
@@ -394,5 +394,5 @@ class StopFeature(Feature):
         outputs.append(self._told)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, something could be due by time alone."""
+        """Return the number of ticks, at least 1, until a timer may be due."""
         return 1 if self._waiting else self.fleet.idle_ticks()

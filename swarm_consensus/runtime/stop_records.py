@@ -1,4 +1,4 @@
-"""How a robot keeps the stops that hold: one record, beside those of agreements."""
+"""Persists a robot's active stops in one record, alongside the agreement records."""
 
 from __future__ import annotations
 
@@ -16,25 +16,25 @@ STOPS_KEY = 'stops'
 
 @value
 class KeptStops:
-    """All stops that hold at this robot."""
+    """All stops active on this robot."""
 
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
 
 
-# On disk for years: kinds never change their number, their fields or their meaning.
+# Persistent format: never change the number, fields or meaning of a kind.
 _STOPS: Codec[KeptStops] = Codec({1: KeptStops})
 
 
 def stops_record(stops: tuple[Stop, ...]) -> Record:
-    """Return what makes the stops durable."""
+    """Return the record that persists the stops."""
     return Record(STOPS_KEY, _STOPS.encode(KeptStops(stops)) if stops else None)
 
 
 def kept_stops(records: Iterable[Record]) -> tuple[Stop, ...]:
     """
-    Return the stops that held when the robot went down.
+    Return the stops that were active when the robot shut down.
 
-    :raises MalformedError: the record is none that this package wrote.
+    :raises MalformedError: if the record is malformed.
     """
     for record in records:
         if record.key == STOPS_KEY and record.data is not None:

@@ -1,9 +1,9 @@
 """
-Who gets the stop news of a robot in a large swarm (overlay.py).
+Routing of stop messages in a large swarm (overlay.py).
 
-The robot where a stop or a question begins sends it to all, and the others pass it on to their
-neighbours. A report travels back the way that its question came. A robot that only needs to learn
-which stops hold asks the voters.
+The origin of a stop or question broadcasts it, and the other robots relay it to their neighbours. A
+report follows the reverse path of its question. A robot that only needs to learn the active stops
+asks the voters.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from typing import NamedTuple
 from swarm_consensus.protocols.stop import StopNews
 from swarm_consensus.protocols.stop.messages import MotionReport, Question
 
-# Of the questions to voters, one in so many goes to all, in case links to voters are missing.
+# Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10
 
 
 class _Route(NamedTuple):
-    """The newest question of a robot, the peer that brought it, and whether all are to get it."""
+    """A robot's latest question, the peer that delivered it, and whether it is flooded."""
 
     question: Question
     hop: str
@@ -28,7 +28,7 @@ class _Route(NamedTuple):
 
 
 class StopRoutes:
-    """Splits the news of one robot by receiver."""
+    """Splits a robot's stop messages by receiver."""
 
     def __init__(self, robot: str) -> None:
         self._robot = robot
@@ -36,7 +36,7 @@ class StopRoutes:
         self._announced: tuple[object, ...] = ()
 
     def heard(self, sender: str, news: StopNews, direct: bool, members: Collection[str]) -> None:
-        """Remember the way by which new questions came."""
+        """Record the paths by which new questions arrived."""
         for question in news.questions:
             known = self._routes.get(question.robot)
             if question.robot == self._robot or question.robot not in members:
@@ -55,10 +55,10 @@ class StopRoutes:
         leader: str,
     ) -> Iterator[tuple[StopNews, tuple[str, ...]]]:
         """
-        Yield (message, receivers); (): all robots.
+        Yield (message, receivers) pairs; () means all robots.
 
-        :param asking: a user of this robot waits for the reports of all robots.
-        :param leader: '' if none is heard.
+        :param asking: whether a local caller is waiting for the reports of all robots.
+        :param leader: the current leader; '' if none is reachable.
         """
         stops, routes = news.stops, self._routes
         own = tuple(each for each in news.questions if each.robot == self._robot)
@@ -71,11 +71,11 @@ class StopRoutes:
             yield StopNews(stops, own, ()), others
         relayed = tuple(q for q in news.questions if q.robot in routes and routes[q.robot].for_all)
         if relayed or (stops and not news.reports):
-            # The neighbours get the report too, since the way back may be one-way.
+            # Also send the report to the neighbours, since the reverse path may not work.
             reports = tuple(each for each in news.reports if each.robot == self._robot)
             yield StopNews(stops, relayed, reports), neighbours
         for robot, answers in self._by_next_hop(news).items():
-            # Two learners have no link of their own, unless they are neighbours.
+            # Two learners have no direct link unless they are neighbours.
             linked = robot in neighbours or robot in voters or self._robot in voters
             yield StopNews(stops, (), tuple(answers)), (robot if linked else leader or robot,)
 
@@ -84,7 +84,7 @@ class StopRoutes:
         for report in news.reports:
             known = [each for each in report.answers if each.robot in self._routes]
             flooded = tuple(each for each in known if self._routes[each.robot].for_all)
-            # Only the first copy of a report counts, so each has all the flooded questions.
+            # Only the first copy of a report is used, so each copy lists all the flooded questions.
             answers = {self._routes[each.robot].hop: flooded for each in flooded}
             for each in known:
                 if each not in flooded and each in news.questions:

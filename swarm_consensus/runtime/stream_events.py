@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for streams that several robots hold."""
+"""Runtime inputs and outputs of replicated streams."""
 
 from __future__ import annotations
 
@@ -10,14 +10,14 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class StreamLetters(FeatureInput):
-    """What the event log of this robot has to say to others."""
+    """Messages from this robot's event log to its peers."""
 
     letters: tuple[Letter, ...]
 
 
 @value
 class StreamMessageReceived(FeatureOutput):
-    """What another robot says to the event log of this one."""
+    """A peer's message for this robot's event log."""
 
     sender: str
     message: StreamMessage
@@ -25,6 +25,6 @@ class StreamMessageReceived(FeatureOutput):
 
 @value
 class SwarmSeen(FeatureOutput):
-    """The robots that may hold copies, or are there, have changed."""
+    """Notification that the set of live robots or possible replica holders has changed."""
 
     view: SwarmView

@@ -1,8 +1,8 @@
 """
-Carries the messages about copies of streams; what they mean the event log knows (`event_log/`).
+Transports stream replication messages for the event log (`event_log/`).
 
-It reads and writes files at its own pace, so it is not in the loop of the robot. Its messages wait
-here until the lowest class of traffic has room for them.
+The event log does file I/O at its own pace, so it runs outside the robot's main loop. Its messages
+are queued here until the lowest traffic class has capacity.
 """
 
 from __future__ import annotations
@@ -24,22 +24,22 @@ from swarm_consensus.transport.budget import Budget
 from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Receipt
 
-# Most bytes that wait to leave. With a byte budget it is what leaves in a tenth of a second, so
-# that short messages do not wait long behind copies; at least two frames.
+# Limits of the send queue. With a byte budget the limit is 0.1 s of budget, but at least two
+# frames, so that short messages do not wait long behind stream data.
 WAITING_BYTES_MAX = 1 << 20
 WAITING_BYTES_MIN = 4_000
-# Beside the data of a piece.
+# Size of a piece, excluding its data.
 OVERHEAD_BYTES = 150
-# Data of a piece, and of a batch of them that is fetched at once.
+# Maximum data size of a piece, and of a batch of pieces fetched at once.
 PIECE_BYTES_MAX, BATCH_BYTES_MAX = 16_000, 1 << 18
 
 
 def copy_sizes(config: RuntimeConfig) -> tuple[int, int]:
     """
-    Return how many bytes a piece has at most, and a batch about.
+    Return the maximum piece size and the approximate batch size in bytes.
 
-    With a byte budget a piece is what leaves in a moment, as two frames of other messages do, so
-    that nothing more urgent waits long; a batch is what leaves in a second.
+    With a byte budget, a piece is no larger than two ordinary frames, so that urgent messages do
+    not wait long, and a batch is one second of budget.
     """
     rate, frame_bytes = config.bytes_per_second, config.frame_bytes_max
     if rate:
@@ -49,7 +49,7 @@ def copy_sizes(config: RuntimeConfig) -> tuple[int, int]:
 
 
 class StreamFeature(Feature):
-    """The part of a robot for streams that several robots hold."""
+    """Runtime feature for replicated streams."""
 
     requests = (StreamLetters,)
     messages = MESSAGE_TYPES
@@ -57,7 +57,7 @@ class StreamFeature(Feature):
 
     @classmethod
     def is_wanted(cls, core: Core) -> bool:
-        """Return whether several robots hold a stream."""
+        """Return whether any stream is replicated."""
         return core.config.copies
 
     def __init__(self, core: Core) -> None:
@@ -67,21 +67,21 @@ class StreamFeature(Feature):
         self._members = core.members
         self._sender = core.sender
         self._view: SwarmView | None = None
-        # By what a later one replaces.
+        # Queued messages, by deduplication key.
         self._waiting: dict[object, Letter] = {}
         rate = core.config.bytes_per_second
         self._waiting_max = max(WAITING_BYTES_MIN, rate // 10) if rate else WAITING_BYTES_MAX
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while something waits for room."""
+        """Return 1 while messages are queued."""
         return 1 if self._waiting else NEVER
 
     def handle(self, request: StreamLetters, now_ns: int, outputs: list[Output]) -> None:
-        """Take messages of this robot's event log."""
+        """Queue messages from this robot's event log."""
         for letter in request.letters:
             message = letter.message
             if isinstance(message, StreamPiece):
-                # Asked for again while it waits, it leaves once.
+                # A piece that is requested again while queued is sent only once.
                 place = (message.writer, message.stream, message.offset, message.number)
                 self._waiting.setdefault((letter.to, place, message.end), letter)
             else:
@@ -90,11 +90,11 @@ class StreamFeature(Feature):
     def receive(
         self, receipt: Receipt[object], message: StreamMessage, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Hand a message of another robot on."""
+        """Forward a peer's message to the event log."""
         outputs.append(StreamMessageReceived(receipt.sender, message))
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Say who is there, and send what there is room for."""
+        """Report changes in the swarm, and send queued messages as capacity allows."""
         if ticked or self._view is None:
             alive = self._members.alive(now_ns)
             view = SwarmView(

@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for subjects: beliefs, proposals, reads."""
+"""Runtime inputs and outputs for subjects: beliefs, proposals and reads."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class BeliefUnreadable(FeatureInput):
-    """Something on the topic of the beliefs that is no belief."""
+    """A message on the belief topic that could not be decoded."""
 
 
 @value
 class InferenceUpdate(FeatureInput):
     """
-    How an inference_node of this robot fares.
+    Status of a local inference_node.
 
-    :param problem: why it publishes no beliefs, in a few words, with more after a colon; '': it
-        does, or would.
+    :param problem: short reason why the node publishes no beliefs, with details after a colon; ''
+        if there is no problem.
     """
 
     subject: str
@@ -28,7 +28,7 @@ class InferenceUpdate(FeatureInput):
 
 @value
 class BeliefsRefused(FeatureInput):
-    """Beliefs that came while too much waited for the runtime; none of them is here."""
+    """Number of beliefs dropped because the runtime's input queue was full."""
 
     count: int
 
@@ -36,11 +36,11 @@ class BeliefsRefused(FeatureInput):
 @value
 class BeliefSeen(FeatureInput):
     """
-    A belief of this robot's own inference.
+    A belief from this robot's own inference.
 
-    :param labels_hash: 0 where the sender relies on the labels of the subject.
-    :param log_likelihood: natural log, one a label.
-    :param age_ns: since the sensor took the data.
+    :param labels_hash: hash of the labels; 0 if the sender relies on the subject's labels.
+    :param log_likelihood: natural log-likelihood of each label.
+    :param age_ns: time since the sensor captured the data.
     """
 
     subject: str
@@ -51,7 +51,7 @@ class BeliefSeen(FeatureInput):
 
 @value
 class ProposeRequest(FeatureInput):
-    """Somebody at this robot wants a value committed; `key` comes back with the answer."""
+    """Local request to commit a value; the response carries the same `key`."""
 
     key: int
     subject: str
@@ -64,7 +64,7 @@ class ProposeRequest(FeatureInput):
 
 @value
 class DecisionReadRequest(FeatureInput):
-    """Somebody at this robot reads the log (empty subject) or a subject."""
+    """Local request to read one subject, or the log if `subject` is empty."""
 
     key: int
     subject: str
@@ -76,7 +76,7 @@ class DecisionReadRequest(FeatureInput):
 
 @value
 class DecideRequest(FeatureInput):
-    """Somebody at this robot waits for the decision on a subject."""
+    """Local request to wait for the decision on a subject."""
 
     key: int
     subject: str
@@ -86,7 +86,7 @@ class DecideRequest(FeatureInput):
 
 @value
 class DecideCancelled(FeatureInput):
-    """The one that waited no longer does; no answer follows."""
+    """Cancellation of a DecideRequest; it has no response."""
 
     key: int
 
@@ -105,14 +105,14 @@ SubjectInput = (
 
 @value
 class DecisionMade(FeatureOutput):
-    """To publish: a decision, or that there is none and why."""
+    """A decision to publish, or the reason why there is none."""
 
     decision: Decision
 
 
 @value
 class ProposeResponse(FeatureOutput):
-    """The outcome of a ProposeRequest; always follows."""
+    """Response to a ProposeRequest; always sent."""
 
     key: int
     decision: Decision
@@ -121,9 +121,10 @@ class ProposeResponse(FeatureOutput):
 @value
 class DecisionReadResponse(FeatureOutput):
     """
-    The outcome of a DecisionReadRequest; always follows.
+    Response to a DecisionReadRequest; always sent.
 
-    :param history_from: log index from which on the log of decisions is whole; 0: not read.
+    :param history_from: first log index from which the decision history is complete; 0 if it was
+        not read.
     """
 
     key: int
@@ -137,7 +138,7 @@ class DecisionReadResponse(FeatureOutput):
 
 @value
 class DecideResponse(FeatureOutput):
-    """The outcome of a DecideRequest that was not cancelled; always follows."""
+    """Response to a DecideRequest; always sent unless the request was cancelled."""
 
     key: int
     decision: Decision
@@ -145,7 +146,7 @@ class DecideResponse(FeatureOutput):
 
 @value
 class DecideProgress(FeatureOutput):
-    """The evidence on a subject that somebody waits for has changed."""
+    """Notification that the evidence for a pending DecideRequest has changed."""
 
     key: int
     view: View

@@ -1,4 +1,4 @@
-"""Where requests of this robot's users are checked and taken in, or refused with the reason."""
+"""Validates local requests about subjects, and accepts or refuses them."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ from swarm_consensus.runtime.subject_events import (
 from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.schema import Limits
 
-# Most that one answer to a read of the log holds; the reader goes on from the last index.
+# Limits of one log read response; the reader continues from the last index.
 READ_COUNT_MAX = 10_000
 READ_VALUE_BYTES_MAX = 1_000_000
 
 NO_QUORUM = 'this robot is not in contact with a quorum of the voters'
 
-# To look a member up in its Enum takes as long as the rest of the line; each proposal passes here.
+# Enum member lookup is relatively slow, and this code runs for every proposal.
 _LOG = TrafficClass.LOG
 _AGREEMENT = TrafficClass.AGREEMENT
 
@@ -52,9 +52,9 @@ TEXT_CHARACTERS_MAX = Limits().text_characters_max
 @value
 class _Proposal:
     """
-    A proposal of a user, as the log takes it.
+    A user's proposal, in the form that `Proposals` expects.
 
-    :param key: the request, and when it came.
+    :param key: the request and its arrival time.
     """
 
     key: tuple[ProposeRequest, int]
@@ -64,7 +64,7 @@ class _Proposal:
 
 
 class _Decisions:
-    """The commands that propose a decision; each request is answered with its own latency."""
+    """Command kind for decision proposals; each response has its own latency."""
 
     applied_as_made = False
 
@@ -108,12 +108,12 @@ class _Decisions:
 
 class SubjectRequests(Feature):
     """
-    The requests of one robot's users about subjects, its beliefs, and what they lead to.
+    Runtime feature that handles a robot's beliefs and local requests about subjects.
 
-    :param agreed: the subjects of the level AGREED.
-    :param evidence: takes the beliefs of this robot to the others.
-    :param admission: says why a robot has no place in the log.
-    :param flow: counts beliefs.
+    :param agreed: the subjects at level AGREED.
+    :param evidence: sends this robot's beliefs to its peers.
+    :param admission: explains why this robot is not a log member.
+    :param flow: belief rate controller.
     """
 
     requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
@@ -146,7 +146,7 @@ class SubjectRequests(Feature):
         self._flow = flow
 
     def handle(self, request: SubjectInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take a belief or a request in, or answer it at once."""
+        """Accept a belief or request, or respond to it immediately."""
         if isinstance(request, BeliefSeen):
             if not self._members.probing:
                 self._belief(request, now_ns)
@@ -186,7 +186,7 @@ class SubjectRequests(Feature):
             self._evidence.put(contribution)
 
     def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Decide what the evidence suffices for, and tell those who wait how it stands."""
+        """Decide the subjects that have enough evidence, and report progress to callers."""
         subjects: Collection[str] = self._deciding.open if ticked else self._touched
         if not subjects:
             return
@@ -211,7 +211,7 @@ class SubjectRequests(Feature):
             has_quorum = self._raft.status().has_quorum
             for subject in waited_for.intersection(subjects):
                 if self._agreed.serves(subject):
-                    # Its inputs are not here; `AgreedFeature` tells of them.
+                    # `AgreedFeature` holds this subject's inputs and reports its progress.
                     continue
                 view = self._deciding.view(subject, now_ns)
                 self._requests.progress(subject, view, has_quorum, outputs)
@@ -219,7 +219,7 @@ class SubjectRequests(Feature):
     # -- requests ---------------------------------------------------------------------------------
 
     def _propose(self, asked: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Check a proposal and hand it to the log."""
+        """Validate a proposal and submit it to the log."""
         reason = self._refusal_reason(asked)
         level = self._deciding.level(asked.subject)
         if reason:
@@ -269,7 +269,7 @@ class SubjectRequests(Feature):
         return ''
 
     def _read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Answer a local read at once, and have a linearizable one confirmed."""
+        """Answer a local read immediately, or start confirming a linearizable one."""
         if not request.linearizable:
             outputs.append(self.answer_read(request))
             return
@@ -285,7 +285,7 @@ class SubjectRequests(Feature):
         self._raft.read(request_id, self._ticks(request.timeout_ns))
 
     def answer_read(self, request: DecisionReadRequest) -> DecisionReadResponse:
-        """Return the answer to a read from what is applied here."""
+        """Build the response to a read from the locally applied state."""
         if request.subject:
             current = self._current(request.subject)
             decisions: tuple[Decision, ...] = () if current is None else (current,)
@@ -305,7 +305,7 @@ class SubjectRequests(Feature):
         )
 
     def _decide(self, request: DecideRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Answer from the decision in force, or wait."""
+        """Respond with the current decision, or wait for one."""
         level = self._deciding.level(request.subject)
         current = self._current(request.subject)
         if current is not None and current.revision >= request.revision_min:
@@ -322,25 +322,25 @@ class SubjectRequests(Feature):
         self._touched.add(request.subject)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while evidence is looked at, or somebody waits."""
+        """Return 1 while a subject is open or a request is pending."""
         return 1 if self._deciding.open or self._requests.any else NEVER
 
     def read_confirmed(self, request_id: str, index: int) -> None:
-        """Note that a read may be answered once `index` is applied."""
+        """Record that a read may be answered once `index` is applied."""
         self._requests.read_confirmed(request_id, index)
 
     def read_failed(
         self, request_id: str, status: Status, reason: str, outputs: list[Output]
     ) -> None:
-        """Answer a read that could not be confirmed."""
+        """Fail a read that could not be confirmed."""
         self._requests.read_failed(request_id, status, reason, outputs)
 
     def caught_up(self, changed: Sequence[Event], outputs: list[Output]) -> None:
-        """Answer the reads for which enough is applied now."""
+        """Answer the reads whose index is now applied."""
         self._requests.applied(self._state.index, self.answer_read, outputs)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
-        """End the requests whose deadline has passed."""
+        """Expire the requests whose deadline has passed."""
         if not self._requests.any:
             return
         alive = self._members.named_alive(now_ns)
@@ -360,12 +360,12 @@ class SubjectRequests(Feature):
         return self._deciding.current(subject)
 
     def _guest_reason(self, subject: str) -> str:
-        """Return why a guest of the swarm cannot serve a subject; '' where it can."""
+        """Return why this robot cannot serve a subject as a guest, or '' if it can."""
         fused = self._deciding.level(subject) is Level.FUSED
         return '' if fused else self._log_members.guest_reason
 
     def _cannot_wait(self, timeout_ns: int) -> str:
-        """Return why a request may not wait for its outcome; '' if it may."""
+        """Return why a request cannot be queued, or '' if it can."""
         if timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
         if self._requests.waiting + self._proposals.users(self._decisions) >= REQUESTS_MAX:

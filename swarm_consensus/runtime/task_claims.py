@@ -1,8 +1,8 @@
 """
-How a robot comes to its next task: it has the log award what it looks like the winner of.
+Claims a robot's next task: proposes an award for the task that it appears to have won.
 
-A mission that wants a robot stands among the tasks. Of that this robot only says that it has won;
-the mission's history records who comes.
+A mission's search for a robot is bid on like a task. In that case this module only flags the win;
+the mission's history records the chosen robot.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ from swarm_consensus.runtime.robot_searches import RobotSearches
 from swarm_consensus.runtime.task_commands import TASKS
 from swarm_consensus.runtime.task_settings import TaskSettings
 
-# Pause before an award that did not get into the log is tried again.
+# Delay before retrying an award that was not committed.
 RETRY_NS = SECOND // 4
 
 
 class TaskClaims:
     """
-    The claims of one robot.
+    Task claims of one robot.
 
-    :param bidder: knows who would get what.
+    :param bidder: the bidding protocol, which knows the current winners.
     """
 
     def __init__(
@@ -45,17 +45,17 @@ class TaskClaims:
         self._searches = searches
         self._claiming = False
         self._claim_at_ns = 0
-        # What this robot would have awarded to itself, and since when it looks like that.
+        # The task and team that this robot would claim, and since when they have been unchanged.
         self._candidate: tuple[str, tuple[str, ...]] = ('', ())
         self._candidate_since_ns = 0
 
     def step(self, worker: Worker | None, duty_until_ns: int, clock_s: float, now_ns: int) -> None:
         """
-        Have the next task of this robot's path awarded to it, once it looks settled.
+        Propose an award for the next task on this robot's path once its winners are stable.
 
-        :param worker: this robot; None: it is not free.
-        :param duty_until_ns: until when it is on duty for sure.
-        :param clock_s: time of the task clock.
+        :param worker: this robot's state; None if it is not free.
+        :param duty_until_ns: time until which the robot is certainly on duty.
+        :param clock_s: current task clock time.
         """
         settings = self._settings
         name, winners = ('', ()) if worker is None else self._next(worker, clock_s)
@@ -88,11 +88,11 @@ class TaskClaims:
 
     def _next(self, worker: Worker, clock_s: float) -> tuple[str, tuple[str, ...]]:
         """
-        Return the next task that this robot should have awarded, and to whom; ('', ()): none.
+        Return the next task to claim and its winners, or ('', ()) if there is none.
 
-        Those for several robots that have not found them are passed over; of a team the robot with
-        the best bid asks for all. One that opens later is left open until it is time to set off:
-        meanwhile another robot may come nearer, or something better may come up.
+        Multi-robot tasks without a full team are skipped, and a team's best bidder claims for all
+        of it. A task that opens later stays unclaimed until it is time to set off, since another
+        robot may come closer or a better task may appear.
         """
         live = self._state.tasks.live
         for name in self._bidder.path:
@@ -109,7 +109,7 @@ class TaskClaims:
         return '', ()
 
     def _is_time_for(self, record: TaskRecord, worker: Worker, clock_s: float) -> bool:
-        """Return whether a robot that sets off now is not there before the task opens."""
+        """Return whether a robot that sets off now would arrive after the task opens."""
         if not record.task.opens_ms:
             return True
         ready_s = clock_s + self._settings.settle_ns / SECOND

@@ -1,4 +1,4 @@
-"""The commands for the book of tasks, and what users are told of their outcomes."""
+"""Command kinds of the task book, with the failure reasons shown to users."""
 
 from __future__ import annotations
 

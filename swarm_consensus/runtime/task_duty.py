@@ -1,13 +1,13 @@
 """
-The duty of one robot: a lease by committed time, by which it is given tasks and keeps them.
+A robot's duty: a lease in committed time that lets it receive and keep tasks.
 
-A robot counts it from when it asked for it to be renewed, on its own clock, so it ends here before
-it ends in the log.
+The robot times the duty on its own clock from the renewal request, so it expires locally before it
+expires in the log.
 
-An earlier boot may have been given tasks. The program that carries them out is another process: it
-may have lived on, and be at work still, or through with it. So this boot goes on duty only when the
-log no longer has such a task with the earlier one. Meanwhile it keeps up the duty of that boot, for
-as long as it takes to ask the program.
+An earlier boot may still hold tasks. The worker program is a separate process that may have
+survived the restart, and may still be working or have finished. This boot therefore goes on duty
+only once the earlier boot holds no tasks in the log. Meanwhile it renews that boot's duty for as
+long as it takes to query the worker.
 """
 
 from __future__ import annotations
@@ -22,20 +22,21 @@ from swarm_consensus.runtime.proposals import Proposals
 from swarm_consensus.runtime.task_commands import TASKS
 from swarm_consensus.runtime.task_settings import TaskSettings
 
-# Pause before the end of a duty that did not get into the log is asked for again.
+# Delay before retrying a request to end the duty that was not committed.
 RETRY_NS = SECOND // 4
-# No boot has this number, so the book answers whether one is on duty, and changes nothing.
+# No boot has this number, so a Renew with it only queries the book and changes nothing.
 NO_BOOT = 0
 
 
 class TaskDuty:
     """
-    The duty of a boot of a robot.
+    Duty of one boot of a robot.
 
-    :ivar until_ns: until when it is on duty for sure, by its own clock; 0: it is not.
-    :ivar leaving: it is to go off duty.
-    :ivar paused: its program has paused it, so it keeps a task until it has reported the end.
-    :ivar due_ns: when it is to be renewed or ended next.
+    :ivar until_ns: local time until which the robot is certainly on duty; 0 if it is off duty.
+    :ivar leaving: whether the robot is going off duty.
+    :ivar paused: whether the worker has paused the robot, which then keeps a task until it reports
+        the task's end.
+    :ivar due_ns: time of the next request to renew or end the duty.
     """
 
     def __init__(
@@ -49,24 +50,25 @@ class TaskDuty:
         self.leaving = False
         self.paused = False
         self.due_ns = 0
-        # Whether the log is applied here as far as it was when this robot booted.
+        # Whether the local log is applied up to where the swarm's log was at boot.
         self._caught_up = False
-        # Until when the duty of an earlier boot is kept up; 0: its program was not heard yet.
+        # Time until which an earlier boot's duty is renewed; 0 until its worker has been heard
+        # from.
         self._former_until_ns = 0
 
     def leave(self, now_ns: int) -> None:
-        """Go off duty, as soon as nobody is at work."""
+        """Go off duty as soon as no task is running."""
         if not self.leaving:
             self.due_ns = now_ns
         self.leaving = True
 
     def keep(self, heard: bool, on_duty: bool, held: Collection[HeldTask], now_ns: int) -> None:
         """
-        Have the duty renewed or ended in the log, where that is due.
+        Renew or end the duty in the log when due.
 
-        :param heard: the program that carries out tasks is there.
-        :param on_duty: the robot takes tasks.
-        :param held: what the log has awarded to it.
+        :param heard: whether the worker program is alive.
+        :param on_duty: whether the robot accepts tasks.
+        :param held: tasks that the log has awarded to the robot.
         """
         if now_ns < self.due_ns:
             return
@@ -83,15 +85,15 @@ class TaskDuty:
             elif not self.leaving:
                 self._renew(self._incarnation, ttl_ms, now_ns)
             elif not any(mine.going for mine in held):
-                # What is in the log as ended is held no more. Else a task that was done in the last
-                # moment could be opened again by the end of the duty, before its report came.
+                # Wait until the log shows all started tasks as ended. Otherwise ending the duty
+                # could reopen a just-finished task before its report is committed.
                 self._renew(self._incarnation, 0, now_ns)
             elif heard and self.paused:
                 # The robot may still be moving: an expired duty would give its task to another.
                 self._renew(self._incarnation, ttl_ms, now_ns)
 
     def _catch_up(self, now_ns: int) -> None:
-        """Find out what earlier boots have: the log may be applied here only up to long ago."""
+        """Catch up with the log to learn which tasks earlier boots hold."""
 
         def ended(outcome: Outcome | None) -> None:
             if isinstance(outcome, TaskResult):
@@ -106,7 +108,8 @@ class TaskDuty:
             if not done or incarnation != self._incarnation:
                 return
             if ttl_ms:
-                # From when it was asked, so that it ends here before it ends in the log.
+                # Count from the request time, so that the duty expires here before it does in the
+                # log.
                 self.until_ns = max(self.until_ns, now_ns + self._settings.sure_ns)
             elif self.leaving:
                 self.until_ns = 0

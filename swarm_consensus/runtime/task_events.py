@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime and comes out of it for tasks."""
+"""Runtime inputs and outputs of tasks."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
 @value
 class TaskRequest(FeatureInput):
-    """Somebody at this robot wants a task added or cancelled."""
+    """Local request to add or cancel a task."""
 
     key: int
     operation: AddTask | AddTaskWithData | CancelTask
@@ -29,13 +29,14 @@ class TaskRequest(FeatureInput):
 @value
 class TasksRequest(FeatureInput):
     """
-    Somebody at this robot reads the tasks as far as its log is applied.
+    Local request to read the tasks from the locally applied state.
 
-    :param name: of one task, ended or not, and the rest is not looked at; '': a page of all.
-    :param ended: those that have ended, too.
-    :param prefix: of the names.
-    :param after: names above this one, the last of the page before.
-    :param count_max: most tasks of the page.
+    :param name: name of one task, live or ended, which overrides the other filters; '' requests a
+        page of tasks.
+    :param ended: whether to include ended tasks.
+    :param prefix: name prefix to match.
+    :param after: last name of the previous page; only later names are returned.
+    :param count_max: maximum number of tasks per page.
     """
 
     key: int
@@ -49,9 +50,9 @@ class TasksRequest(FeatureInput):
 @value
 class WorkerUpdate(FeatureInput):
     """
-    This robot can take tasks, and is here; None: it goes off duty.
+    State of this robot as a worker; None takes it off duty.
 
-    To be told again whenever it has moved, and at least as often as `silence_ns` asks for.
+    Must be resent whenever the robot moves, and at least once per `silence_ns`.
     """
 
     worker: Worker | None
@@ -60,18 +61,18 @@ class WorkerUpdate(FeatureInput):
 @value
 class WorkerPause(FeatureInput):
     """
-    This robot cannot work now, but expects to again; repeated in place of `WorkerUpdate`.
+    Report that this robot temporarily cannot work; repeated in place of `WorkerUpdate`.
 
-    It hands back its tasks once it has stopped, and stays with a mission that holds it.
+    The robot hands back its tasks once it has stopped, but stays with a mission that holds it.
     """
 
 
 @value
 class TaskEnded(FeatureInput):
     """
-    What has become of a task that this robot was told to begin; it has stopped.
+    Report of a started task's outcome; the robot has stopped working on it.
 
-    :param award: of the `TaskGo`.
+    :param award: award number from the `TaskGo`.
     :param kind: DONE, FAILED or STOPPED.
     """
 
@@ -84,11 +85,11 @@ class TaskEnded(FeatureInput):
 @value
 class DrainRequest(FeatureInput):
     """
-    This robot is to shut down: it stops, goes off duty for good, and `DrainResponse` follows.
+    Request to stop and go off duty before shutdown; answered by `DrainResponse`.
 
-    Its tasks are open again at once, and not when its duty has run out.
+    The robot's tasks reopen immediately instead of when its duty expires.
 
-    :param heard: whether reports of the user's node can still come.
+    :param heard: whether reports from the user's node can still arrive.
     """
 
     heard: bool = True
@@ -100,10 +101,10 @@ TaskInput = TaskRequest | TasksRequest | WorkerUpdate | WorkerPause | TaskEnded 
 @value
 class TaskResponse(FeatureOutput):
     """
-    The outcome of a TaskRequest; always follows.
+    Response to a TaskRequest; always sent.
 
-    :param status: DECIDED where it was done.
-    :param result: what the book answered, where it was asked.
+    :param status: DECIDED if the operation succeeded.
+    :param result: the task book's result, if the request reached it.
     """
 
     key: int
@@ -115,11 +116,11 @@ class TaskResponse(FeatureOutput):
 @value
 class TasksResponse(FeatureOutput):
     """
-    The outcome of a TasksRequest; always follows.
+    Response to a TasksRequest; always sent.
 
-    :param applied_index: log index at which the tasks stood so.
-    :param records: in order of their names.
-    :param more: there are more behind the last of them.
+    :param applied_index: log index at which the tasks were read.
+    :param records: the tasks, sorted by name.
+    :param more: whether more tasks follow the last record.
     """
 
     key: int
@@ -131,10 +132,10 @@ class TasksResponse(FeatureOutput):
 @value
 class DrainResponse(FeatureOutput):
     """
-    What came of a DrainRequest; always follows, `leave_ns` later at the latest.
+    Response to a DrainRequest; always sent within `leave_ns`.
 
-    :param done: this robot is off duty in the log, or was not on duty; else its tasks are open
-        again when its duty has run out.
+    :param done: whether the log shows this robot as off duty; if not, its tasks reopen when its
+        duty expires.
     """
 
     done: bool
@@ -142,14 +143,14 @@ class DrainResponse(FeatureOutput):
 
 @value
 class TaskChanged(FeatureOutput):
-    """A task has changed, in the order of the log."""
+    """Notification of a task change, sent in log order."""
 
     record: TaskRecord
 
 
 @value
 class TaskGo(FeatureOutput):
-    """This robot is to carry a task out, from now; a TaskEnded is to follow."""
+    """Request to start a task now; must be answered with TaskEnded."""
 
     record: TaskRecord
 
@@ -157,10 +158,10 @@ class TaskGo(FeatureOutput):
 @value
 class TaskRenewal(FeatureOutput):
     """
-    This robot has a task, which it was told to begin: told with the `TaskGo`, and often after it.
+    Permission to continue a started task; sent with the `TaskGo` and then periodically.
 
-    :param valid_ns: for so long it may go on, if no other one follows.
-    :param clock_ms: of the task clock, in which the record has its times.
+    :param valid_ns: how long the robot may continue without another renewal.
+    :param clock_ms: current time on the task clock, which the record's times refer to.
     """
 
     record: TaskRecord
@@ -171,9 +172,9 @@ class TaskRenewal(FeatureOutput):
 @value
 class TaskStop(FeatureOutput):
     """
-    This robot is to stop at once what it does for a task; a TaskEnded is to follow, where none did.
+    Request to stop a task immediately; must be answered with TaskEnded unless already sent.
 
-    :param award: of the `TaskGo`.
+    :param award: award number from the `TaskGo`.
     """
 
     task: str

@@ -1,16 +1,15 @@
 """
-The tasks at one robot: it bids for them, has them awarded to itself, and stops in time.
+Task handling on one robot: bids for tasks, claims them and stops in time.
 
-Who should get which task is found out by bids that travel between robots (protocols/allocation);
-they bind nobody. Who looks like the winner for long enough has the log award the task to it. Only
-then it begins.
+Robots allocate tasks by exchanging non-binding bids (protocols/allocation). A robot that has been
+the apparent winner for long enough proposes an award, and starts only once the award is committed.
 
-The promise that no task is ever carried out by two robots rests on the duty of a robot
-(task_duty.py): `stop_ns` before that ends, the user's node is told to stop. A robot that is cut
-off, or whose log stands still, is so at rest when the others may have its tasks.
+The guarantee that two robots never execute the same task relies on the robot's duty (task_duty.py):
+the user's node is told to stop `stop_ns` before the duty expires. A robot that is disconnected or
+whose log is stalled is therefore at rest before others can get its tasks.
 
-What an earlier boot was given is held here, too. The user's node is told to stop it, and says what
-has become of it.
+Tasks awarded to an earlier boot are also tracked. The user's node is told to stop them and reports
+their outcomes.
 """
 
 from __future__ import annotations
@@ -54,19 +53,20 @@ from swarm_consensus.runtime.task_reports import TaskReports
 from swarm_consensus.runtime.task_work import TaskWork
 from swarm_consensus.transport.guard import Receipt
 
-# Most tasks of one page.
+# Maximum number of tasks per page.
 RECORDS_MAX = 1_000
-# How late a robot with nothing to do may notice what only time brings, such as a silent program.
+# Polling interval at which an idle robot detects timeouts, such as a silent worker.
 LOOK_NS = 100 * MILLISECOND
-# A mission is not told of a shorter pause. It covers the time that a worker needs after a release.
+# Shorter pauses are not reported to a mission. This covers the time that a worker needs after a
+# release.
 PAUSE_GRACE_NS = 3 * SECOND
 
 
 class TaskFeature(Feature):
     """
-    The work of one robot on its tasks.
+    Runtime feature for tasks.
 
-    :ivar bidder: the protocol.
+    :ivar bidder: the bidding protocol.
     """
 
     requests = get_args(TaskInput)
@@ -96,30 +96,30 @@ class TaskFeature(Feature):
         self._late = LateReports(*boot, state, core.proposals)
         self._work = TaskWork(core, self._duty, self._late)
         self._worker: Worker | None = None
-        # When the user's node has last said anything of the robot; None: never in this boot.
+        # Time of the last update from the user's node; None if there was none in this boot.
         self._worker_told_ns: int | None = None
         self._interlock = core.interlock
         # The start of the pause, or the last moment of a stop during it.
         self._paused_ns = 0
         self._rebid_at_ns = 0
-        # Since when this robot is about to shut down; None: it is not.
+        # Time at which shutdown was requested; None if it was not.
         self._departing_ns: int | None = None
         self._handed_back = False
-        # Committed time, and when this robot saw it.
+        # Committed time, and the local time at which it was observed.
         self._time_ms = state.keyvalue.leases.time_ms
         self._time_seen_ns = 0
         self._guest_told = False
         self._take_over_book([])
 
-    # -- what is asked ----------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def handle(self, request: TaskInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take in what a user wants, or what the robot is and does."""
+        """Process a user request or a worker update."""
         if isinstance(request, DrainRequest):
             self._hand_back(request, now_ns, outputs)
             return
         if self._log_members.guest and isinstance(request, (WorkerUpdate, WorkerPause, TaskEnded)):
-            # The log records who is on duty, and a guest has no part in it.
+            # Duties are recorded in the log, in which a guest does not take part.
             if not self._guest_told:
                 self._guest_told = True
                 reason = self._log_members.guest_reason
@@ -159,16 +159,16 @@ class TaskFeature(Feature):
 
     def _hand_back(self, request: DrainRequest, now_ns: int, outputs: list[Output]) -> None:
         """
-        Go off duty for good, as this robot is to shut down; `DrainResponse` follows.
+        Go off duty permanently before shutdown; a `DrainResponse` follows.
 
-        What the user's node is at is not given away before it has said that it has stopped: that a
-        STOP arrives is nothing to rely on, where a robot that is told nothing stops in time.
+        A running task is not released until the user's node confirms that it has stopped. A STOP
+        may be lost, whereas a node that receives no renewals stops in time anyway.
         """
         if self._departing_ns is None:
             self._departing_ns = now_ns
             self._told_worker(None, now_ns, outputs)
         if self._work.under_way and not request.heard:
-            # The report that it would wait for cannot come.
+            # The awaited report cannot arrive, so time out immediately.
             self._departing_ns = now_ns - self._settings.leave_ns
         self._tell_handed_back(now_ns, outputs)
 
@@ -198,18 +198,18 @@ class TaskFeature(Feature):
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take a message of another robot's bidder in."""
+        """Process a message from a peer's bidder."""
         self.dormant = False
         self.bidder.receive(receipt.sender, message)
 
     # -- the log ----------------------------------------------------------------------------------
 
     def needs_time(self) -> bool:
-        """Return whether a robot is on duty, or a task ends by time."""
+        """Return whether a robot is on duty or a task can expire."""
         return self._state.tasks.needs_time
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
-        """Take in tasks that an entry of the log has changed, or that committed time has moved."""
+        """Process the task changes or the time advance of a log entry."""
         if applied.outcome is None:
             self._look_at_time(now_ns)
         if applied.tasks:
@@ -221,12 +221,12 @@ class TaskFeature(Feature):
             self._time_ms, self._time_seen_ns = time_ms, now_ns
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
-        """Note that the state came to where it is by a snapshot."""
+        """Handle the installation of a snapshot."""
         self._look_at_time(now_ns)
         self._take_over_book(outputs)
 
     def _take_over_book(self, outputs: list[Output]) -> None:
-        """Compare all that is known here with the book."""
+        """Reconcile the local task state with the book."""
         live = self._state.tasks.live
         if not live and self.dormant:
             return
@@ -235,7 +235,7 @@ class TaskFeature(Feature):
         gone = [name for name in dict.fromkeys(known) if name not in live]
         ended = [self._state.tasks.record(name) for name in gone]
         self._changed([record for record in ended if record is not None], outputs)
-        # What is not in the book at all is forgotten there.
+        # Tasks that are missing from the book have been evicted.
         self.bidder.drop_tasks(gone)
         for name in gone:
             self._work.lose(name, 'the task is forgotten', outputs)
@@ -245,9 +245,9 @@ class TaskFeature(Feature):
         self, records: Iterable[TaskRecord], outputs: list[Output], tell: bool = True
     ) -> None:
         """
-        Take in tasks as they stand now.
+        Process the current records of changed tasks.
 
-        :param tell: whether this is news to whoever hears of tasks.
+        :param tell: whether to emit `TaskChanged` notifications.
         """
         self.dormant = False
         opened: dict[str, Task] = {}
@@ -290,14 +290,14 @@ class TaskFeature(Feature):
     def _holds(self, record: TaskRecord) -> bool:
         return self._config.robot in record.holders
 
-    # -- what follows -----------------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def status(self) -> dict[str, Any]:
-        """Return what is wrong with how this swarm finds out who does what."""
+        """Return the status fields that describe task allocation problems."""
         return {'task_problems': self._reports.problems, 'bids_bent': self.bidder.bent}
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while this robot has a task or is about to; on duty it looks now and then."""
+        """Return 1 while this robot has or expects a task; poll periodically while on duty."""
         departing = self._departing_ns is not None and not self._handed_back
         if self._work.held or self._duty.leaving or departing:
             return 1
@@ -310,11 +310,11 @@ class TaskFeature(Feature):
         return ticks_until(due_ns, now_ns, self._config.tick_ns)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Let ticks pass."""
+        """Advance the timers by `ticks`."""
         self.bidder.pass_time(ticks)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Stop in time, and do all that is due, unless the log stands still."""
+        """Enforce the duty deadline, then run the due work unless the log is paused."""
         if self._interlock.stopped:
             self._paused_ns = now_ns
         self._searches.away = self._duty.paused and now_ns - self._paused_ns > PAUSE_GRACE_NS
@@ -324,17 +324,17 @@ class TaskFeature(Feature):
             self._carry_out(ticked, now_ns, outputs)
 
     def _watch_duty(self, now_ns: int, outputs: list[Output]) -> None:
-        """Stop what this robot is at, where its duty is about to end; whatever stands still."""
+        """Stop running tasks if the duty is about to expire, even while the log is paused."""
         self._tell_handed_back(now_ns, outputs)
         if now_ns >= self._duty.until_ns - self._settings.stop_ns:
             self._work.stop_all('its duty could not be renewed in time', outputs, begun=True)
 
     def _carry_out(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Do all that is due, and send what there is to say."""
+        """Run the due work and send pending messages."""
         told_ns = self._worker_told_ns
         heard = told_ns is not None and now_ns - told_ns <= self._settings.silence_ns
         if not heard:
-            # Nobody is there who could say that it has stopped: its duty has to run out.
+            # The worker cannot confirm that it has stopped, so the duty must be left to expire.
             self._worker = None
         self._duty.keep(heard, self._worker is not None, self._work.held.values(), now_ns)
         self._work.report(now_ns)
@@ -353,7 +353,7 @@ class TaskFeature(Feature):
         self._claims.step(worker, self._duty.until_ns, self._task_clock_s(now_ns), now_ns)
 
     def _send(self, message: Message, to: tuple[str, ...]) -> None:
-        """Send this robot's bids to all; hashes and the bids of others are gossip."""
+        """Broadcast this robot's bids; send hashes and other robots' bids as gossip."""
         own = self._config.robot
         if isinstance(message, BidsHash):
             self._sender.gossip_later(message)
@@ -373,7 +373,7 @@ class TaskFeature(Feature):
     # -- bidding ----------------------------------------------------------------------------------
 
     def _see_who_is_there(self, now_ns: int) -> None:
-        """Let bids of robots count that are there, and on duty."""
+        """Count only the bids of robots that are alive and on duty."""
         alive = set(self._log_members.among(self._members.alive(now_ns)))
         duties = self._state.tasks.duties
         known = [statement.robot for statement in self.bidder.board.statements]
@@ -389,7 +389,7 @@ class TaskFeature(Feature):
         to_do = [mine for mine in self._work.held.values() if not mine.former]
         worker = worker_to_come(self._worker, to_do, now_ns)
         if self._searches.holder:
-            # Nobody knows for how long.
+            # A mission holds the robot for an unknown time.
             worker = None
         if worker != self.bidder.worker:
             self.bidder.set_worker(worker)
@@ -405,7 +405,7 @@ class TaskFeature(Feature):
         self._reports.look_at_bends(outputs)
 
     def _task_clock_s(self, now_ns: int) -> float:
-        """Return the time of the task clock: committed time, and what has passed since."""
+        """Return the task clock: committed time plus the time elapsed since it advanced."""
         period_ns = 2 * self._config.time_period_ns
         since_ns = min(max(0, now_ns - self._time_seen_ns), period_ns)
         return (self._time_ms * MILLISECOND + since_ns) / SECOND

@@ -1,9 +1,9 @@
 """
-Reports of tasks that the log no longer has with this robot, or not yet as far as it knows.
+Late reports for tasks that the log no longer, or not yet, shows as held by this robot.
 
-A robot may be through with a task and be heard too late: it was cut off, or its consensus_node was
-down. As long as nobody else was given the task, it need not be done again: this robot has it
-awarded to itself, and says so.
+A robot may finish a task but report too late, because it was disconnected or its consensus_node was
+down. If no other robot has been awarded the task, it need not be repeated: this robot claims it and
+reports the result.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from swarm_consensus.runtime.task_commands import TASKS
 from swarm_consensus.runtime.task_events import TaskEnded
 
 REPORTS_MAX = 100
-# Pause before an award that did not get into the log is tried again.
+# Delay before retrying an award that was not committed.
 RETRY_NS = SECOND // 4
 
 
 class LateReports:
     """
-    Those of one robot.
+    Late task reports of one robot.
 
     :param incarnation: boot of the robot.
     """
@@ -34,12 +34,12 @@ class LateReports:
         self._incarnation = incarnation
         self._state = state
         self._proposals = proposals
-        # By task, the newest.
+        # Latest report for each task.
         self._reports: dict[str, TaskEnded] = {}
         self._claim_at_ns = 0
 
     def note(self, report: TaskEnded) -> None:
-        """Keep a report, unless the task has ended."""
+        """Store a report, unless the task has ended."""
         record = self._state.tasks.record(report.task)
         if record is None or not record.status.ended:
             self._reports.pop(report.task, None)
@@ -52,14 +52,14 @@ class LateReports:
         self._reports.pop(task, None)
 
     def find(self, record: TaskRecord) -> tuple[ReportKind, str] | None:
-        """Return how a task has ended that this robot is given; None: it is to be carried out."""
+        """Return the stored outcome of a newly awarded task, or None if it must be run."""
         report = self._reports.get(record.name)
         if report is None or not (report.award == record.award or _done(report, record)):
             return None
         return report.kind, report.reason
 
     def claim(self, now_ns: int) -> None:
-        """Have a task awarded to this robot, which is on duty, that it has done already."""
+        """Claim an open task that this robot has already completed; call only while on duty."""
         if not self._reports or now_ns < self._claim_at_ns:
             return
         live = self._state.tasks.live
@@ -73,11 +73,11 @@ class LateReports:
 
 
 def _done(report: TaskEnded, record: TaskRecord) -> bool:
-    """Return whether a report of an earlier award says that the whole task is done."""
-    # The number of an award is its index in the log: another task may have had the name.
+    """Return whether a report from an earlier award shows that the whole task is done."""
+    # Award numbers are log indexes; this rules out an earlier task with the same name.
     same = record.added_index < report.award
     return same and report.kind is ReportKind.DONE and record.task.robots == 1
 
 
 def _nothing(outcome: Outcome | None) -> None:
-    """Wait for no outcome: the book tells who has the task."""
+    """Ignore the outcome; the book shows who holds the task."""

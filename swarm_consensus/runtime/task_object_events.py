@@ -1,4 +1,4 @@
-"""What goes into a robot's runtime about tasks at objects of the map."""
+"""Runtime inputs for tasks attached to map objects."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from swarm_consensus.runtime.feature_values import FeatureInput
 @value
 class ObjectPlace:
     """
-    Where an object of the map is.
+    Position of a map object.
 
-    :param id: as users call it.
-    :param aliases: ids that it had before.
+    :param id: user-facing id of the object.
+    :param aliases: former ids of the object.
     """
 
     id: str
@@ -25,7 +25,7 @@ class ObjectPlace:
 
 @value
 class ObjectPlacesUpdate(FeatureInput):
-    """The objects that are in the map of this robot now; to be told again when it has changed."""
+    """All objects currently in this robot's map; resent whenever the map changes."""
 
     objects: tuple[ObjectPlace, ...]
 
@@ -33,9 +33,9 @@ class ObjectPlacesUpdate(FeatureInput):
 @value
 class TaskAtObjectRequest(FeatureInput):
     """
-    Somebody at this robot wants a task added at an object; a TaskResponse follows.
+    Local request to add a task at an object; answered by a TaskResponse.
 
-    :param operation: the place in it does not count.
+    :param operation: the operation; its coordinates are ignored.
     """
 
     key: int

@@ -1,8 +1,8 @@
 """
-Tasks at objects of the map: they are added where their object is, and follow it.
+Tasks attached to map objects: they start at the object's position and follow it.
 
-Each robot knows from its map where objects are. The one that leads has the log move the tasks whose
-object is elsewhere by now, and end those whose object is gone.
+Each robot knows the object positions from its map. The leader proposes to move the tasks whose
+object has moved, and to cancel those whose object is gone.
 """
 
 from __future__ import annotations
@@ -32,23 +32,23 @@ from swarm_consensus.runtime.task_object_events import (
     TaskAtObjectRequest,
 )
 
-# Robots make their bids anew whenever a task has moved, so not for every step of an object.
+# Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25
 LOOK_NS = SECOND
-# An object may be missed for a moment.
+# Grace period, since an object may be missing from the map briefly.
 GONE_NS = 5 * SECOND
-# Ids that are named to somebody who asks for another one.
+# Maximum number of known ids listed in the error for an unknown id.
 NAMED_MAX = 5
 
 
 class TaskObjectFeature(Feature):
-    """The part of a robot for tasks at objects."""
+    """Runtime feature for tasks attached to objects."""
 
     requests = (ObjectPlacesUpdate, TaskAtObjectRequest)
 
     @classmethod
     def is_wanted(cls, core: Core) -> bool:
-        """Return whether this robot has a map of objects."""
+        """Return whether this robot has an object map."""
         return core.config.objects
 
     def __init__(self, core: Core) -> None:
@@ -57,9 +57,9 @@ class TaskObjectFeature(Feature):
         self._raft = core.raft
         self._proposals = core.proposals
         self._objects: tuple[ObjectPlace, ...] = ()
-        # By all ids that mean an object.
+        # Object positions by current and former id.
         self._places: dict[str, ObjectPlace] = {}
-        # When this robot last knew where the object of a task is.
+        # When this robot last knew the position of each task's object.
         self._known_ns: dict[str, int] = {}
         self._look_at_ns = 0
         self._moving = False
@@ -67,7 +67,7 @@ class TaskObjectFeature(Feature):
     def handle(
         self, request: ObjectPlacesUpdate | TaskAtObjectRequest, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Take in where objects are, or a task at one of them."""
+        """Process an update of object positions, or a request for a task at an object."""
         if isinstance(request, ObjectPlacesUpdate):
             self._objects = request.objects
             self._places = {name: each for each in request.objects for name in each.aliases}
@@ -100,14 +100,14 @@ class TaskObjectFeature(Feature):
         more = ' and others' if len(self._objects) > NAMED_MAX else ''
         return f"there is no '{name}' in the map of objects, but {', '.join(known)}{more}"
 
-    # -- what follows -----------------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return after how many ticks, at least 1, tasks may have to follow their objects."""
+        """Return the number of ticks, at least 1, until the next position check."""
         return ticks_until(self._look_at_ns, now_ns, self._config.tick_ns)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Have tasks follow their objects."""
+        """Move tasks to follow their objects."""
         if now_ns < self._look_at_ns:
             return
         self._look_at_ns = now_ns + LOOK_NS
@@ -133,7 +133,7 @@ class TaskObjectFeature(Feature):
         self._moving = False
 
     def _end(self, record: TaskRecord, name: str) -> None:
-        """End a task whose object is gone; a robot that has it may just have taken that away."""
+        """Cancel an open task whose object is gone; a holder may have removed the object itself."""
         if record.status is TaskStatus.OPEN:
             cancel = CancelTask(record.name, f'{name} is not in the map of objects any more')
             self._proposals.propose(TASKS, cancel, lambda outcome: None)

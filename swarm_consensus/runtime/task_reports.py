@@ -1,4 +1,4 @@
-"""What is wrong with how a swarm finds out who does what, in plain words: each thing told once."""
+"""Reports task allocation problems in plain language, each one once."""
 
 from __future__ import annotations
 
@@ -15,35 +15,35 @@ from swarm_consensus.protocols.allocation import (
 )
 from swarm_consensus.runtime.events import Notice, Output
 
-# Things that a robot cannot do, of which it tells people.
+# Maximum number of missing capabilities to report.
 MISSING_MAX = 64
 
 
 class TaskReports:
     """
-    What one robot has to say of its bids and those of the others.
+    Reports problems with the bids of a robot and its peers.
 
-    :param bidder: the protocol.
-    :param scoring: what it bids by.
+    :param bidder: the bidding protocol.
+    :param scoring: scoring used for this robot's bids.
     """
 
     def __init__(self, bidder: Bidder, scoring: Scoring) -> None:
         self._bidder = bidder
         self._scoring = scoring.settings()['scoring']
-        # Of the rules that are built in it is known, and need not worry anybody.
+        # Warn only for user scorings; this behaviour is expected from the built-in rules.
         self._users = isinstance(scoring, UserPathScoring)
         self._told_kinds: set[tuple[str, ...]] = set()
         self._told_missing: set[str] = set()
-        # What is wrong now, by what it is about.
+        # Current problems, by topic.
         self._standing: dict[str, str] = {}
 
     @property
     def problems(self) -> tuple[str, ...]:
-        """Return what is wrong now, for diagnostics."""
+        """Return the current problems, for diagnostics."""
         return tuple([text for _, text in sorted(self._standing.items())])
 
     def look_at_settings(self, outputs: list[Output]) -> None:
-        """Tell which robots bid by other settings than this one."""
+        """Report the robots whose bidding settings differ from ours."""
         differences = self._bidder.differences
         for robot in sorted(differences):
             self._note(f'settings {robot}', _difference(robot, differences[robot]), outputs)
@@ -54,14 +54,14 @@ class TaskReports:
                 outputs.append(Notice(f"'{robot}' bids for tasks by the settings of this robot"))
 
     def scoring_failed(self, problem: str, outputs: list[Output]) -> None:
-        """Tell that a user's scoring gave no number; '': it does."""
+        """Report that a user's scoring returned no number; '' clears the problem."""
         if problem:
             self._note('scoring', f'this robot bids for nothing: {problem}', outputs)
         else:
             self._standing.pop('scoring', None)
 
     def look_at_bends(self, outputs: list[Output]) -> None:
-        """Tell where gains do not diminish: once for each kind of task."""
+        """Report gains that do not diminish, once per kind of task."""
         bends = self._bidder.bends
         if len(bends) > len(self._told_kinds):
             for kind in sorted(bends.keys() - self._told_kinds):
@@ -69,7 +69,7 @@ class TaskReports:
             self._told_kinds |= bends.keys()
 
     def look_at_needs(self, tasks: Iterable[Task], worker: Worker, outputs: list[Output]) -> None:
-        """Tell what this robot cannot do: once for each thing that a task needs."""
+        """Report task requirements that this robot cannot meet, once per requirement."""
         for task in tasks:
             missing = [f"'{name}'" for name in task.capabilities if name not in worker.capabilities]
             if task.payload_kg > worker.payload_kg:
@@ -99,7 +99,7 @@ def _bent(scoring: str, bend: Bend) -> str:
 
 
 def _difference(robot: str, differences: Sequence[Difference]) -> str:
-    # What only one of them has follows from what both have, such as another scoring.
+    # A setting that only one side has follows from a shared one, such as a different scoring.
     of_both = [each for each in differences if None not in each] or differences
     told = [
         f'tasks_{name} is {theirs or "not used"} there and {own or "not used"} here'

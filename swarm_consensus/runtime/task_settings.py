@@ -1,4 +1,4 @@
-"""How a robot takes part in the allocation of tasks: each setting with its meaning and unit."""
+"""Task allocation settings of a robot, with their meanings and units."""
 
 from __future__ import annotations
 
@@ -25,33 +25,32 @@ def _default_scoring() -> Scoring:
 @value
 class TaskSettings:
     """
-    Settings of one robot, which are to be the same at all. Times in nanoseconds.
+    Task settings, which must be identical on all robots. Times are in nanoseconds.
 
-    :param method: how robots find out who does what.
-    :param scoring: what a robot gains by a task.
-    :param bundle_max: most tasks that a robot plans ahead.
-    :param duty_ns: how long a robot keeps its tasks without being heard of by the log. A robot that
-        is dead loses them after this and up to two `time_period_ns` more; one that is cut off stops
-        earlier, by what follows.
-    :param renew_ns: how often a robot renews its duty.
-    :param stop_ns: how long a robot needs to stop, from being told to.
-    :param silence_ns: a robot whose user's node says no more where it is goes off duty after so
-        long; it may be dead.
-    :param drift_percent: most by which the clocks of two robots go faster or slower than each
-        other.
-    :param settle_ns: for so long it must look to a robot as if a task were its own before it has
-        it awarded to itself. Longer: fewer awards that better bids come too late for.
-    :param rebid_ns: a robot makes all its bids anew, from where it is then, so often; 0: only when
-        there are new tasks.
-    :param leave_ns: longest that a robot that shuts down waits until its user's node has stopped
-        and its tasks are handed back; then they are open again when its duty has run out.
-    :param compare_ns: time between two comparisons of the bids that two robots know.
-    :param relay_ns: what another robot bids is passed on within so long, at random; 0: at once.
-    :param relay_heard: who hears others pass a bid on so often does not do it too; 0: it does in
-        any case.
-    :param patience_ns: a task that takes several robots and has not found them within so long is
-        let be for as long; 0: never.
-    :raises ValueError: what cannot be, and what to change.
+    :param method: allocation method.
+    :param scoring: scoring of a robot's gain from a task.
+    :param bundle_max: maximum number of tasks that a robot plans ahead.
+    :param duty_ns: how long a robot keeps its tasks without a committed renewal. A dead robot loses
+        them after this time plus up to two `time_period_ns`; a disconnected one stops earlier,
+        according to the settings below.
+    :param renew_ns: interval between duty renewals.
+    :param stop_ns: time that a robot needs to stop after a stop request.
+    :param silence_ns: time without a position update after which the user's node is presumed dead
+        and the robot goes off duty.
+    :param drift_percent: maximum clock drift between two robots.
+    :param settle_ns: how long a robot must be the apparent winner before it claims a task. With a
+        longer time, fewer better bids arrive too late.
+    :param rebid_ns: interval at which a robot recomputes all its bids from its current position; 0
+        rebids only for new tasks.
+    :param leave_ns: how long a robot waits on shutdown for the user's node to stop and its tasks to
+        be handed back; after that they reopen when its duty expires.
+    :param compare_ns: interval at which two robots compare their known bids.
+    :param relay_ns: maximum random delay before relaying a peer's bid; 0 relays immediately.
+    :param relay_heard: number of overheard relays of a bid that suppresses this robot's relay; 0
+        always relays.
+    :param patience_ns: time for a multi-robot task to find its team, after which it is ignored for
+        the same time; 0 disables it.
+    :raises ValueError: if the settings are invalid; the message says what to change.
     """
 
     method: Method = Method.CBBA
@@ -89,20 +88,21 @@ class TaskSettings:
 
     @property
     def sure_ns(self) -> int:
-        """Return how long a robot may count on a duty, by its own clock."""
+        """Return how long a robot can rely on a duty, measured on its own clock."""
         return self.duty_ns * (100 - self.drift_percent) // 100
 
     @property
     def going_ns(self) -> int:
         """
-        Return how often a robot is told that it still has a task.
+        Return the interval between `TaskRenewal` notifications.
 
-        With each renewal at least, so that the end of one is never reached before the next is told.
+        It is no longer than the duty renewal interval, so a notification never expires before the
+        next one.
         """
         return min(_SECOND // 2, self.renew_ns)
 
     def bidder(self, robot: str, incarnation: int, tick_ns: int) -> BidderConfig:
-        """Return the settings of the protocol."""
+        """Return the configuration of the bidding protocol."""
         return BidderConfig(
             robot,
             incarnation,

@@ -1,7 +1,8 @@
 """
-What a robot is at: its user's node is told to begin and to stop tasks, and says how they end.
+A robot's current work: tells the user's node to start and stop tasks, and collects the outcomes.
 
-One task at a time is begun. What the node says is reported to the log until it is there.
+Tasks are started one at a time. The node's reports are proposed repeatedly until they are
+committed.
 """
 
 from __future__ import annotations
@@ -18,14 +19,14 @@ from swarm_consensus.runtime.task_duty import TaskDuty
 from swarm_consensus.runtime.task_events import TaskEnded, TaskGo, TaskRenewal, TaskStop
 from swarm_consensus.runtime.task_late_reports import LateReports
 
-# Pause before a report that did not get into the log is made again.
+# Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4
 FORMER = 'its consensus_node was started anew'
 
 
 class TaskWork:
     """
-    The work of one robot.
+    The tasks that one robot holds and works on.
 
     :ivar held: tasks that the log has awarded to this robot, by name.
     """
@@ -43,13 +44,13 @@ class TaskWork:
 
     @property
     def under_way(self) -> bool:
-        """Whether the user's node is at a task whose end it has not told."""
+        """Whether the user's node has a started task whose end it has not reported."""
         return any(mine.going and mine.report is None for mine in self.held.values())
 
-    # -- what the log says ------------------------------------------------------------------------
+    # -- changes in the log ------------------------------------------------------------------------
 
     def hold(self, record: TaskRecord, outputs: list[Output]) -> None:
-        """Take in a task of this robot as it now stands in the log."""
+        """Process the current record of a task that this robot holds."""
         mine = self.held.get(record.name)
         if mine is not None and mine.record.award != record.award:
             self.lose(record.name, 'it was awarded anew', outputs)
@@ -65,7 +66,7 @@ class TaskWork:
             self._tell_to_stop(mine, record.reason, outputs)
 
     def lose(self, name: str, reason: str, outputs: list[Output]) -> None:
-        """Stop a task, if this robot holds it, that the log no longer has with it."""
+        """Stop a held task that the log no longer assigns to this robot."""
         mine = self.held.pop(name, None)
         if mine is None or not mine.going:
             return
@@ -77,7 +78,7 @@ class TaskWork:
     # -- the user's node --------------------------------------------------------------------------
 
     def begin_next(self, worker: Worker | None, now_ns: int, outputs: list[Output]) -> None:
-        """Begin one task at a time, in the order of the log: teams never wait for each other."""
+        """Start one task at a time, in log order, so that teams never wait for each other."""
         if not self.held or now_ns >= self._duty.until_ns - self._settings.stop_ns:
             return
         mine = min(self.held.values(), key=lambda each: each.record.award)
@@ -96,7 +97,7 @@ class TaskWork:
         self._renew_at_ns = now_ns
 
     def renew(self, clock_s: float, now_ns: int, outputs: list[Output]) -> None:
-        """Tell the user's node from time to time that it may go on; `clock_s` is the task clock."""
+        """Periodically allow the user's node to continue; `clock_s` is the task clock."""
         if now_ns < self._renew_at_ns:
             return
         self._renew_at_ns = now_ns + self._settings.going_ns
@@ -110,7 +111,7 @@ class TaskWork:
         """
         Stop all tasks.
 
-        :param begun: only those that were begun; the others stay with this robot.
+        :param begun: whether to stop only started tasks; this robot keeps the others.
         """
         for mine in self.held.values():
             if mine.going or not begun:
@@ -118,9 +119,10 @@ class TaskWork:
 
     def repeat_stops(self, new: bool, outputs: list[Output]) -> None:
         """
-        Tell the user's node what it may not have heard.
+        Resend stop requests that the user's node may have missed.
 
-        :param new: it has just come; else it is asked again what an earlier boot told it to do.
+        :param new: whether the node has just appeared; otherwise only tasks of an earlier boot are
+            covered.
         """
         for mine in self.held.values():
             if mine.going and mine.stop_told and mine.report is None and (new or mine.former):
@@ -133,11 +135,11 @@ class TaskWork:
         if mine.going:
             outputs.append(TaskStop(mine.record.name, mine.record.award, reason))
         else:
-            # Nothing was begun.
+            # The task was never started.
             mine.report = (ReportKind.STOPPED, reason)
 
     def note_end(self, told: TaskEnded) -> None:
-        """Note what the user's node says of the end of a task."""
+        """Record a task outcome reported by the user's node."""
         mine = self.held.get(told.task)
         if mine is None or mine.record.award != told.award:
             self._late.note(told)
@@ -145,7 +147,7 @@ class TaskWork:
             mine.report = (told.kind, told.reason)
 
     def report(self, now_ns: int) -> None:
-        """Have the log told what was begun and has ended, again where that did not get into it."""
+        """Propose reports of started and ended tasks, retrying those that were not committed."""
         for mine in self.held.values():
             if mine.said or now_ns < mine.retry_ns:
                 continue

@@ -1,4 +1,4 @@
-"""Who votes: what the robot begins with, and requests of its users to change it."""
+"""The initial voters, and local requests to change them."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.runtime.log_members import GUESTS_IN_LOG_FORMAT
 from swarm_consensus.runtime.membership_events import VoterChangeRequest, VoterChangeResponse
 from swarm_consensus.storage import Storage
 
-# Changes go one at a time; a few may wait to hear so.
+# Changes run one at a time; this limits the requests waiting for a response.
 CHANGES_MAX = 64
 
 _STATUSES = {
@@ -37,10 +37,10 @@ _STATUSES = {
 
 def first_membership(config: RuntimeConfig) -> Membership:
     """
-    Return the membership of a swarm that is new: the robots in the order of swarm.yaml.
+    Return the initial membership of a new swarm, in swarm.yaml order.
 
-    The first `voters_max` vote and the rest learn; with `voters_max` 0 all vote. Of four robots
-    only three vote: a fourth voter would not let one robot more be lost.
+    The first `voters_max` robots vote and the rest are learners; with `voters_max` 0, all vote. Of
+    four robots only three vote, since a fourth voter would not improve fault tolerance.
     """
     count = min(config.voters_max or len(config.robots), len(config.robots))
     if config.voters_max and count > 2:
@@ -52,13 +52,13 @@ def begin(
     config: RuntimeConfig, storage: Storage, incarnation: int, restored: Restored
 ) -> Restored:
     """
-    Return what Raft begins with; a robot that never ran keeps from now on whom it began with.
+    Return Raft's initial state; on a robot's first run, persist the initial membership.
 
-    So the first membership is what was agreed when the swarm was made, and not what a swarm.yaml
-    says later, when some robots have read it and others have not. With `rejoin` the storage is
-    empty because its disk is new, and the robot must not count before it is let in again.
+    The initial membership is thus fixed when the swarm is created, regardless of later swarm.yaml
+    changes that only some robots have read. With `rejoin`, the storage is empty because the disk is
+    new, and the robot must not count until it is readmitted.
 
-    :raises StorageFull: no room to keep it.
+    :raises StorageFull: if the disk is full.
     """
     if restored.snapshot is not None or restored.entries:
         return restored
@@ -71,7 +71,7 @@ def begin(
 
 
 class VoterChanges(Feature):
-    """The requests of one robot's users to change the membership."""
+    """Runtime feature that handles local requests to change the membership."""
 
     requests = (VoterChangeRequest,)
 
@@ -86,7 +86,7 @@ class VoterChanges(Feature):
         self._waiting: dict[str, int] = {}
 
     def handle(self, request: VoterChangeRequest, now_ns: int, outputs: list[Output]) -> None:
-        """Check a request and hand it to the log, which ends it by its deadline."""
+        """Validate a request and submit it to the log, which completes it by its deadline."""
         reason = self._log_members.guest_reason or self._objection(request, now_ns)
         if reason:
             outputs.append(self._answer(request.key, Status.REFUSED, reason))
@@ -105,13 +105,13 @@ class VoterChanges(Feature):
         twice = [robot for robot in named if named.count(robot) > 1]
         if twice:
             return f"'{twice[0]}' is named twice"
-        # Who is to leave may be in no file any more, and goes one by one if need be.
+        # Departing robots may already be missing from every file, and may be removed one at a time.
         known = {*self._config.robots, *self._raft.membership.robots}
         strangers = [robot for robot in named if robot not in known]
         return self._objection_to(strangers, now_ns) if strangers else ''
 
     def _objection_to(self, strangers: Sequence[str], now_ns: int) -> str:
-        """Return why robots that neither swarm.yaml nor the log names cannot be let in."""
+        """Return why robots unknown to swarm.yaml and the log cannot be admitted, or ''."""
         robots = ', '.join(sorted(self._config.robots))
         if not self._config.open_membership:
             return (
@@ -133,7 +133,7 @@ class VoterChanges(Feature):
         return ''
 
     def ended(self, result: ChangeResult, outputs: list[Output]) -> None:
-        """Answer whoever waits for this change."""
+        """Respond to the caller that waits for this change."""
         key = self._waiting.pop(result.request_id, None)
         if key is not None:
             outputs.append(self._answer(key, _STATUSES[result.end], result.reason))

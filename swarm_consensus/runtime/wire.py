@@ -1,12 +1,11 @@
 """
-Which types travel, and under which number. Numbers never change their meaning (docs/wire.md).
+Wire types and their numbers. A number never changes its meaning (docs/wire.md).
 
-1..31: Raft, in the order of its MESSAGE_TYPES. 32..47: evidence, from 33 on in the order of the
-MESSAGE_TYPES of protocols/fusion; 38: why a robot has none. 48..63: membership, from 52 on that of
-SWIM in the order of its MESSAGE_TYPES; 59: formats; 60: different files. 64..79: agreement, in the
-order of its MESSAGE_TYPES, then accusations. 80: stops. 88..90: copies of streams. 96..103: shared
-state, in the order of its MESSAGE_TYPES. 104..111: models. 112..119: allocation, and from 120 on
-memories, each in the order of its MESSAGE_TYPES. 61: reachability. 84..86: direct links.
+1..31: Raft. 32..47: evidence, with protocols/fusion from 33; 38: reason for missing evidence.
+48..63: membership, with SWIM from 52; 59: formats; 60: swarm.yaml mismatch; 61: reachability.
+64..79: agreement, then accusations. 80: stops. 84..86: direct links. 88..90: stream replication.
+96..103: shared state. 104..111: models. 112..119: allocation. From 120: recall. Each protocol is
+numbered in the order of its MESSAGE_TYPES.
 """
 
 from __future__ import annotations
@@ -98,8 +97,8 @@ MESSAGE_KINDS: dict[int, type[Any]] = {
     **dict(enumerate(recall.MESSAGE_TYPES, start=RECALL_KINDS_FROM)),
 }
 
-# What stands in the data of COMMAND entries; on disk for years, so the same rule holds. From 16 on
-# it is what features add (decision/replicated_type.py).
+# Payload types of COMMAND entries. They are persisted, so their numbers never change either.
+# Features add kinds from 16 on (decision/replicated_type.py).
 COMMAND_KINDS: dict[int, type[AnyCommand]] = {
     1: Command,
     2: KeyValueCommand,
@@ -111,15 +110,15 @@ COMMAND_KINDS: dict[int, type[AnyCommand]] = {
     11: ObjectTaskCommand,
 }
 
-# What a robot keeps of what it said in agreements; on disk for years.
+# Record types for a robot's own agreement messages; a persistent format.
 RECORD_KINDS: dict[int, type[Any]] = {
     **dict(enumerate(KEPT_TYPES, start=1)),
     ACCUSATION_KIND: Accusation,
 }
 
-# Messages, commands and records that came after the first release, with the format that brought
-# them. Each is used only while that is in force, except KnownFormat and the messages of direct
-# links, which have their own negotiation (peer_tracker.py).
+# Messages, commands and records added after the first release, with the format that introduced
+# them. Each is used only once that format is active, except KnownFormat and the direct link
+# messages, which have their own negotiation (peer_tracker.py).
 FORMATS: dict[type[Any], int] = {
     KnownFormat: 2,
     NoEvidence: 2,
@@ -134,7 +133,7 @@ FORMATS: dict[type[Any], int] = {
     **dict.fromkeys(event_log.MESSAGE_TYPES, event_log.FORMAT),
 }
 
-# What only robots say to each other that swarm.yaml names: guests have no part in it.
+# Messages exchanged only between robots listed in swarm.yaml; guests are excluded.
 NAMED_ONLY: frozenset[type[Any]] = frozenset(
     {
         *raft.MESSAGE_TYPES,
@@ -152,11 +151,11 @@ NAMED_ONLY: frozenset[type[Any]] = frozenset(
 
 MESSAGES: Codec[Any] = Codec(MESSAGE_KINDS)
 RECORDS: Codec[Any] = Codec(RECORD_KINDS)
-# What robots put into an agreement, and what comes out: each the only message of its table.
+# Input and output of an agreement; each is the only type in its codec.
 BALLOTS: Codec[Ballot] = Codec({1: Ballot})
 OUTCOMES: Codec[Outcome] = Codec({1: Outcome})
 
-# Proofs have to hold two of these frames, and catching up is in no hurry.
+# These frames must be small enough for a proof to hold two; catch-up messages are not urgent.
 _AGREEMENT = {agreement.Piece, agreement.PiecesWanted, agreement.Statement}
 _BULK = (
     raft.BULK_TYPES
@@ -169,7 +168,7 @@ _BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
 _URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK
 _URGENT |= {KnownFormat, NotNamed, Reachability, StopNews, HoldNews}
-# Of two classes the later one holds; what stands in none travels with the log.
+# If a type is listed twice, the later class wins; unlisted types use the LOG class.
 _CLASSES: dict[type, TrafficClass] = {
     **dict.fromkeys(_BELIEF, TrafficClass.BELIEF),
     **dict.fromkeys(_AGREEMENT, TrafficClass.AGREEMENT),
@@ -179,12 +178,12 @@ _CLASSES: dict[type, TrafficClass] = {
 
 
 def command_codec(types: Sequence[type[ReplicatedType]]) -> Codec[AnyCommand]:
-    """Return what reads and writes the commands in the log, those of further types included."""
+    """Return the codec for log commands, including those of extension types."""
     return Codec({**COMMAND_KINDS, **{each.number: each.command for each in types}})
 
 
 def format_of(command: AnyCommand) -> int:
-    """Return the format from which on a command may be used."""
+    """Return the first format in which a command may be used."""
     if isinstance(command, OperationCommand):
         return command.format
     if isinstance(command, MissionCommand):
@@ -195,5 +194,5 @@ def format_of(command: AnyCommand) -> int:
 
 
 def traffic_class(message: object) -> TrafficClass:
-    """Return the class in which a message travels."""
+    """Return the traffic class of a message."""
     return _CLASSES.get(type(message), TrafficClass.LOG)

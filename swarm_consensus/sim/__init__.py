@@ -1,6 +1,7 @@
 """
-The embedded world as a ROS node: it speaks what the bridge of Gazebo would.
+The embedded simulator as a ROS node, with the same interface as the Gazebo bridge.
 
-`world.py` runs it at a pace, `messages.py` says what its sensors see, `sim_node.py` is the node.
-`navigation.py` drives its robots to places, by `trip.py` and `pilot.py`, which need no ROS.
+`world.py` paces the simulation, `messages.py` builds the sensor messages, and `sim_node.py` is the
+node. `navigation.py` drives the robots to their goals using `trip.py` and `pilot.py`, which do not
+need ROS.
 """

@@ -1,8 +1,8 @@
 """
-What robots of the embedded world measure, as messages.
+Builds ROS messages from the sensor data of robots in the embedded simulator.
 
-Frames are those of launch/gazebo_bridge.yaml and models/swarm_robot: `<robot>/odom`,
-`<robot>/base_link`, `<robot>/lidar`, `<robot>/camera`, and `<robot>/camera_optical` of pictures.
+The frames match launch/gazebo_bridge.yaml and models/swarm_robot: `<robot>/odom`,
+`<robot>/base_link`, `<robot>/lidar`, `<robot>/camera`, and `<robot>/camera_optical` for images.
 """
 
 from __future__ import annotations
@@ -35,18 +35,18 @@ ODOM, BASE, LIDAR, CAMERA, PICTURE = 'odom', 'base_link', 'lidar', 'camera', 'ca
 
 
 def stamp(seconds: float) -> Time:
-    """Return a time of the world."""
+    """Convert simulated seconds to a Time message."""
     nanoseconds = round(seconds * 1e9)
     return Time(sec=nanoseconds // 1_000_000_000, nanosec=nanoseconds % 1_000_000_000)
 
 
 def frame(robot: str, name: str) -> str:
-    """Return the frame of a robot that other robots do not share."""
+    """Return a frame name prefixed with the robot's name."""
     return f'{robot}/{name}'
 
 
 def odometry(robot: str, at: Time, wheels: WheelOdometry) -> Odometry:
-    """Return where a robot takes itself to be, and how fast it goes in the frame of its body."""
+    """Return the Odometry message: the estimated pose and the body-frame velocity."""
     message = Odometry(child_frame_id=frame(robot, BASE))
     message.header.stamp = at
     message.header.frame_id = frame(robot, ODOM)
@@ -59,7 +59,7 @@ def odometry(robot: str, at: Time, wheels: WheelOdometry) -> Odometry:
 
 
 def transform(robot: str, at: Time, wheels: WheelOdometry) -> TransformStamped:
-    """Return the same as what /tf has of it."""
+    """Return the odometry pose as a transform for /tf."""
     message = TransformStamped(child_frame_id=frame(robot, BASE))
     message.header.stamp = at
     message.header.frame_id = frame(robot, ODOM)
@@ -73,11 +73,11 @@ def localization(
     robot: str, at: Time, map_frame: str, pose: Pose, wheels: Pose
 ) -> TransformStamped:
     """
-    Return where the odometry of a robot began, as a localization without error finds it.
+    Return the map -> odom transform of an error-free localization.
 
-    :param map_frame: frame of the world.
-    :param pose: of the robot in it: x and y in m, yaw in rad.
-    :param wheels: the same according to its odometry.
+    :param map_frame: name of the world frame.
+    :param pose: true pose of the robot in the world frame: x and y in m, yaw in rad.
+    :param wheels: pose of the robot according to its odometry.
     """
     (x_m, y_m, yaw), (wheels_x_m, wheels_y_m, wheels_yaw) = pose, wheels
     turned = math.remainder(yaw - wheels_yaw, math.tau)
@@ -92,7 +92,7 @@ def localization(
 
 
 def mounts(robot: str, at: Time) -> list[TransformStamped]:
-    """Return where the sensors of a robot are, which /tf_static has: x ahead, and z in pictures."""
+    """Return the sensor transforms for /tf_static; x points forward, or z for images."""
     optical = Quaternion(x=-0.5, y=0.5, z=-0.5, w=0.5)
     found = []
     for parent, name, ahead_m, up_m, turned in (
@@ -112,10 +112,10 @@ def mounts(robot: str, at: Time) -> list[TransformStamped]:
 
 def scan(robot: str, at: Time, ranges: NDArray[np.float64], period_s: float) -> LaserScan:
     """
-    Return a turn of a lidar, from behind to behind; inf where nothing is in reach (REP-117).
+    Return a full scan from -pi to pi; out-of-range rays are inf (REP-117).
 
-    :param ranges: in m, counter-clockwise from straight ahead.
-    :param period_s: between two of them.
+    :param ranges: distances in m, counter-clockwise from straight ahead.
+    :param period_s: time between scans.
     """
     seen = np.where(ranges < LIDAR_RANGE_M, ranges, math.inf)
     message = LaserScan(
@@ -134,7 +134,7 @@ def scan(robot: str, at: Time, ranges: NDArray[np.float64], period_s: float) -> 
 
 def image(robot: str, at: Time, picture: NDArray[np.uint8]) -> Image:
     """
-    Return the picture of a camera.
+    Return the Image message for a camera image.
 
     :param picture: shape (height, width, 3), RGB.
     """
@@ -153,9 +153,9 @@ def image(robot: str, at: Time, picture: NDArray[np.uint8]) -> Image:
 
 def depth_image(robot: str, at: Time, ahead_m: NDArray[np.float32]) -> Image:
     """
-    Return the distances of what the picture of a camera shows, pixel by pixel (REP 118).
+    Return the depth Image message for a camera image (REP 118).
 
-    :param ahead_m: shape (height, width), inf where nothing is in reach.
+    :param ahead_m: depths with shape (height, width); inf if out of range.
     """
     height, width = ahead_m.shape
     message = Image(
@@ -173,12 +173,12 @@ def depth_image(robot: str, at: Time, ahead_m: NDArray[np.float32]) -> Image:
 
 def camera_info(robot: str, at: Time, size: tuple[int, int], focal_px: float) -> CameraInfo:
     """
-    Return how the camera of a robot sees: without distortion.
+    Return the CameraInfo of a robot's camera, which has no distortion.
 
     :param size: width and height in pixels.
     """
     width, height = size
-    # The first pixel has its middle at 0, 0.
+    # The centre of the first pixel is at (0, 0).
     x, y = (width - 1) / 2.0, (height - 1) / 2.0
     message = CameraInfo(
         width=width,
@@ -196,10 +196,10 @@ def camera_info(robot: str, at: Time, size: tuple[int, int], focal_px: float) ->
 
 def radio_links(at: Time, robots: Sequence[str], links: Collection[tuple[str, str]]) -> RadioLinks:
     """
-    Return who hears whom.
+    Return the RadioLinks message, which lists the robots that each robot hears.
 
-    :param robots: all there are.
-    :param links: (sender, receiver).
+    :param robots: names of all robots.
+    :param links: (sender, receiver) pairs.
     """
     return RadioLinks(
         stamp=at,

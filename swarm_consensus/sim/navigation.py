@@ -1,8 +1,9 @@
 """
-`navigate_to_pose` for the robots of a world, as Nav2 offers it.
+Nav2-compatible `navigate_to_pose` action for simulated robots.
 
-Goals come and end in the executor, the robots are driven in the thread of the world, by their own
-topic for velocities: what stands between a navigator and the wheels, stands there here, too.
+Goals are accepted and finished in the executor, and the robots are driven in the simulation thread.
+Commands go through each robot's velocity topic, so any node between a navigator and the wheels also
+applies here.
 """
 
 from __future__ import annotations
@@ -24,12 +25,12 @@ from swarm_consensus.sim.world import Timer
 from swarm_consensus.simulation.embedded.arena import Arena, Pose
 
 DRIVE_HZ, FEEDBACK_HZ = 10.0, 1.0
-# NavigateToPose.Result.UNKNOWN, which Jazzy does not name.
+# NavigateToPose.Result.UNKNOWN, which Jazzy does not define.
 UNKNOWN = 9000
 
 
 class Bodies(Protocol):
-    """What the navigator needs from a simulator."""
+    """Interface that the navigator requires of a simulator."""
 
     def is_current(self, robot: str, now_s: float) -> bool:
         """Return whether the robot's pose and scan are up to date."""
@@ -43,9 +44,9 @@ class Bodies(Protocol):
 
 class _Goal:
     """
-    A goal of a robot.
+    A robot's navigation goal.
 
-    :ivar trip: None until the world has seen it.
+    :ivar trip: the planned trip; None until the simulation thread has processed the goal.
     """
 
     def __init__(self, handle: Any) -> None:
@@ -58,9 +59,9 @@ class Navigation:
     """
     The navigators of all robots.
 
-    :param frame: of the places; '': any.
-    :param namespaces: of the robots, absolute.
-    :param wheels: what publishes the velocities of each.
+    :param frame: required frame of the goals; '' accepts any frame.
+    :param namespaces: absolute namespace of each robot.
+    :param wheels: velocity publisher of each robot.
     """
 
     def __init__(
@@ -91,7 +92,7 @@ class Navigation:
             goal.trip = None
 
     def brake(self, robot: str) -> bool:
-        """Publish a zero velocity; returns whether it had a subscriber."""
+        """Publish a zero velocity and return whether it had a subscriber."""
         subscribed = bool(self._wheels[robot].get_subscription_count())
         self._wheels[robot].publish(Twist())
         return subscribed
@@ -105,7 +106,7 @@ class Navigation:
             return GoalResponse.ACCEPT if well else GoalResponse.REJECT
 
         def accepted(handle: Any) -> None:
-            # It is executed when it has ended, so that nothing waits meanwhile.
+            # Call `execute` only once the goal has ended, so that no thread blocks meanwhile.
             before = self._goals.get(robot)
             self._goals[robot] = _Goal(handle)
             if before is not None:
@@ -128,7 +129,7 @@ class Navigation:
         )
 
     def _end(self, goal: _Goal, problem: str) -> None:
-        """Tell how a goal has ended; '': the robot is there."""
+        """Report the result of a goal; an empty `problem` means success."""
 
         def finish(handle: Any) -> NavigateToPose.Result:
             if handle.is_cancel_requested:
@@ -141,10 +142,10 @@ class Navigation:
 
         goal.handle.execute(finish)
 
-    # -- in the thread of the world ---------------------------------------------------------------
+    # -- in the simulation thread ------------------------------------------------------------------
 
     def step(self, bodies: Bodies, now_s: float) -> None:
-        """Drive the robots on."""
+        """Run one control step for each robot that has a goal."""
         if not self._driving.due(now_s):
             return
         telling = self._telling.due(now_s)
@@ -155,7 +156,7 @@ class Navigation:
             self._wheels[robot].publish(command)
             executor = self._node.executor
             if problem is not None and executor is not None:
-                # Unless another one has just taken its place, and ended it.
+                # `_ended` ignores the goal if a newer one has just preempted it.
                 executor.create_task(self._ended, robot, goal, problem)
             elif telling and goal.trip is not None:
                 feedback = NavigateToPose.Feedback(distance_remaining=float(goal.trip.left_m))
@@ -167,7 +168,7 @@ class Navigation:
     def _drive(
         self, bodies: Bodies, robot: str, goal: _Goal, now_s: float
     ) -> tuple[float, float, str | None]:
-        """Return speed, turn, and how it has ended, if it has."""
+        """Return the speed, the turn rate and the outcome (None while the goal is active)."""
         if goal.cancelled:
             return 0.0, 0.0, 'cancelled'
         if not bodies.is_current(robot, now_s):

@@ -1,20 +1,20 @@
-"""Keeps the time of a world in step with the wall clock."""
+"""Keeps simulated time in step with the wall clock."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 import time
 
-# What a world is behind by is not made up for where it is more than this.
+# A simulation that lags by more than this does not try to catch up.
 BEHIND_S_MAX = 0.1
 
 
 class Pace:
     """
-    How long to wait before time may go on.
+    Computes how long to wait before simulated time may advance.
 
-    :param factor: seconds of the world in one of the wall clock; 0: as many as go.
-    :param now_s: the time of the wall clock.
+    :param factor: simulated seconds per wall clock second; 0 runs as fast as possible.
+    :param now_s: returns the wall clock time.
     """
 
     def __init__(self, factor: float, now_s: Callable[[], float] = time.monotonic) -> None:
@@ -25,7 +25,7 @@ class Pace:
 
     @property
     def factor(self) -> float:
-        """Return the factor that is asked for."""
+        """Return the requested real-time factor."""
         return self._factor
 
     @factor.setter
@@ -34,7 +34,7 @@ class Pace:
         self._origin = None
 
     def wait_s(self, world_s: float) -> float:
-        """Return how long to wait, in s of the wall clock, with so much time past in the world."""
+        """Return the wall clock seconds to wait at simulated time `world_s`."""
         if self._factor == 0.0:
             return 0.0
         now_s = self._now_s()
@@ -42,12 +42,12 @@ class Pace:
             self._origin = now_s, world_s
         ahead_s = (world_s - self._origin[1]) / self._factor - (now_s - self._origin[0])
         if ahead_s < -BEHIND_S_MAX:
-            # Time lost is lost: a burst would not be that pace either.
+            # Drop the lost time: catching up in a burst would not match the requested pace either.
             self._origin = now_s, world_s
         return max(0.0, ahead_s)
 
     def reached(self, world_s: float) -> float:
-        """Return the factor since this was asked before; the one that is asked for at first."""
+        """Return the measured factor since the last call; initially the requested one."""
         now_s = self._now_s()
         before, self._measured = self._measured, (now_s, world_s)
         if before is None or now_s <= before[0]:

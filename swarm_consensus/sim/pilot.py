@@ -1,10 +1,10 @@
 """
-Drives one robot to a place: around the walls of the map, and around what its lidar sees. No ROS.
+Navigation of one robot to a goal, around map walls and lidar obstacles. No ROS.
 
-The way is the shortest on a grid of the map (Dijkstra, 1959, by scipy). What the lidar shows there
-beside the walls makes it longer, so a robot goes around what has no gap. Step by step it takes the
-free direction that is nearest to the way, as the vector field histogram does (Borenstein and Koren,
-1991), with the lidar's points themselves in place of a histogram.
+The path is the shortest on a grid of the map (Dijkstra, 1959, from scipy). Lidar obstacles other
+than walls add cost, so the robot detours around blockages. At each step it takes the free direction
+closest to the path, like the vector field histogram (Borenstein and Koren, 1991), but on the raw
+lidar points.
 """
 
 from __future__ import annotations
@@ -22,28 +22,28 @@ from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 
 CELL_M, CLEAR_M = 0.2, 0.32
 SPEED_MPS = 0.45
-# How far ahead on its way a robot aims, and looks for what is in it, in a lane wider than itself.
+# Look-ahead distances for aiming and for obstacle checks; the checked lane is wider than the robot.
 AHEAD_M, LOOK_M, HALF_WIDTH_M = 0.8, 0.6, 0.24
 STOP_M = 0.34
 MEETING_M = 1.0
-# A way past what the lidar shows is so many times as long as it is: it may leave no gap.
+# Cost factor for a path next to a lidar obstacle, which may block it.
 CROWDED = 8.0
-# How often a way is planned anew, and how long a thing is remembered that is out of sight.
+# Replanning period, and how long an obstacle is remembered once out of sight.
 PLAN_S, REMEMBERED_S = 1.0, 30.0
-# How wide a thing is that is seen from one side.
+# Assumed width of an obstacle seen from one side.
 THING_M = 0.6
-# A point of the lidar so near to a wall of the map shows the wall.
+# A lidar point this close to a map wall belongs to the wall.
 WALL_M = 0.1
 _ANGLES = np.arange(RAYS) * (math.tau / RAYS)
-# Directions to try, from straight on to the sides and back.
+# Directions to try, from straight ahead to sideways and backwards.
 _TURNS = sorted((n * math.pi / 18 for n in range(-15, 16)), key=abs)
 
-# How far each cell is from the goal, and which one is next.
+# For each cell: the distance to the goal and the next cell on the path.
 Plan = tuple[NDArray[np.float64], NDArray[np.int32]]
 
 
 class Map:
-    """The walls as a grid that robots drive on; the same for all of them."""
+    """Occupancy grid of the walls, shared by all robots."""
 
     def __init__(self, arena: Arena) -> None:
         self._arena = arena
@@ -72,7 +72,7 @@ class Map:
         return coo_matrix((lengths, (links[:, 0], links[:, 1])), shape=(size, size)).tocsr()
 
     def cell(self, x_m: float, y_m: float) -> int:
-        """Return the free cell nearest to a place."""
+        """Return the free cell nearest to a position."""
         apart = np.hypot(self._centres[:, 0] - x_m, self._centres[:, 1] - y_m)
         apart[~self.free] = np.inf
         return int(apart.argmin())
@@ -81,9 +81,9 @@ class Map:
         self, x_m: float, y_m: float, to_x_m: float, to_y_m: float, plan: Plan | None = None
     ) -> tuple[float, float]:
         """
-        Return where to drive to now on the way to a place: AHEAD_M on, or the place itself.
+        Return the next waypoint: AHEAD_M along the path, or the goal itself.
 
-        :param plan: of the way there, as from `around`; None: the shortest on the map.
+        :param plan: result of `around`; None uses the shortest path on the map.
         """
         goal, here = self.cell(to_x_m, to_y_m), self.cell(x_m, y_m)
         distances, previous = self._to(goal) if plan is None else plan
@@ -100,15 +100,15 @@ class Map:
         return float(x_m), float(y_m)
 
     def way_m(self, x_m: float, y_m: float, to_x_m: float, to_y_m: float) -> float:
-        """Return how long the way to a place is; inf: none leads there."""
+        """Return the path length to a position, or inf if it is unreachable."""
         distances, _ = self._to(self.cell(to_x_m, to_y_m))
         return float(distances[self.cell(x_m, y_m)])
 
     def around(self, x_m: float, y_m: float, taken: NDArray[np.bool_]) -> Plan:
         """
-        Return the ways to a place that keep off what is there.
+        Return the paths to a position that avoid occupied cells.
 
-        :param taken: cells in which there is something, [cells].
+        :param taken: mask of occupied cells, [cells].
         """
         crowded = self.near(taken, CLEAR_M)
         graph = self._graph.copy()
@@ -120,7 +120,7 @@ class Map:
         return found
 
     def near(self, taken: NDArray[np.bool_], reach_m: float) -> NDArray[np.bool_]:
-        """Return which cells have one of some others so near."""
+        """Return a mask of the cells within `reach_m` of an occupied cell."""
         if not taken.any():
             return taken
         apart_m = distance_transform_edt(~taken.reshape(self.rows, self.columns), CELL_M)
@@ -130,9 +130,9 @@ class Map:
         self, pose: Pose, scan: NDArray[np.float64]
     ) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:
         """
-        Return in which cells a lidar shows something beside the walls, and which ones it overlooks.
+        Return masks of the cells where the lidar sees non-wall obstacles and free space.
 
-        Beside what is seen nothing counts as overlooked: there the rest of it may stand.
+        Cells next to an obstacle do not count as free: its hidden part may occupy them.
 
         :param scan: shape (RAYS,), in m.
         """
@@ -152,7 +152,7 @@ class Map:
         return taken, overlooked & ~self.near(taken, THING_M)
 
     def _to(self, goal: int) -> Plan:
-        """Return the shortest ways to a cell."""
+        """Return the shortest paths to a cell."""
         if goal not in self._ways:
             self._ways[goal] = dijkstra(
                 self._graph, directed=False, indices=goal, return_predecessors=True
@@ -160,7 +160,7 @@ class Map:
         return self._ways[goal]
 
     def meeting_place(self, number: int, count: int) -> tuple[float, float]:
-        """Return a place of one of so many robots around the middle, where rooms meet."""
+        """Return the position of robot `number` of `count` around the centre, where rooms meet."""
         angle = math.tau * number / count
         x_m, y_m = self._origin + self._size / 2
         x_m, y_m = x_m + MEETING_M * math.cos(angle), y_m + MEETING_M * math.sin(angle)
@@ -168,7 +168,7 @@ class Map:
         return float(centre[0]), float(centre[1])
 
     def viewpoints(self, apart_m: float) -> list[tuple[float, float]]:
-        """Return free places from which all of the area is seen, about so far from each other."""
+        """Return free positions about `apart_m` apart that cover the whole area."""
         places = []
         columns, rows = (math.ceil(side / apart_m) for side in self._size)
         for row in range(rows):
@@ -181,14 +181,14 @@ class Map:
 
 class Pilot:
     """
-    Drives one robot to places: by the map, and around what it sees and has just seen.
+    Controller that drives one robot by the map and avoids recently seen obstacles.
 
-    What is there makes a way longer, and never closes it: it may be gone, or leave a gap.
+    An obstacle adds cost but never blocks a path: it may have moved, or leave a gap.
     """
 
     def __init__(self, ways: Map) -> None:
         self._map = ways
-        # When the lidar last showed something in each cell.
+        # Time of the last lidar hit in each cell.
         self._seen_s = np.full(len(ways.free), -math.inf)
         self._place = (math.nan, math.nan)
         self._planned_s = -math.inf
@@ -197,7 +197,7 @@ class Pilot:
     def drive(
         self, pose: Pose, place: tuple[float, float], scan: NDArray[np.float64], now_s: float
     ) -> tuple[float, float]:
-        """Return speed in m/s and turn in rad/s on the way to a place."""
+        """Return the linear (m/s) and angular (rad/s) velocity towards a goal."""
         if place != self._place or now_s - self._planned_s >= PLAN_S:
             self._place, self._planned_s = place, now_s
             hit, free = self._map.seen(pose, scan)
@@ -209,9 +209,9 @@ class Pilot:
 
 def steer(pose: Pose, aim: tuple[float, float], scan: NDArray[np.float64]) -> tuple[float, float]:
     """
-    Return speed in m/s and turn in rad/s of a robot that is to go to `aim` and hit nothing.
+    Return the linear (m/s) and angular (rad/s) velocity to reach `aim` without collision.
 
-    :param scan: of its lidar, shape (RAYS,), in m.
+    :param scan: lidar ranges, shape (RAYS,), in m.
     """
     bearing = math.remainder(math.atan2(aim[1] - pose[1], aim[0] - pose[0]) - pose[2], math.tau)
     near = scan < min(LIDAR_RANGE_M, LOOK_M + HALF_WIDTH_M)
@@ -230,7 +230,7 @@ def steer(pose: Pose, aim: tuple[float, float], scan: NDArray[np.float64]) -> tu
 
 
 def _free(x: NDArray[np.float64], y: NDArray[np.float64], way: float, to_m: float) -> bool:
-    """Return whether no point is in the lane of a direction."""
+    """Return whether the lane in a direction is free of points."""
     along = x * math.cos(way) + y * math.sin(way)
     across = -x * math.sin(way) + y * math.cos(way)
     return not bool(((along > 0.0) & (along < to_m) & (np.abs(across) < HALF_WIDTH_M)).any())

@@ -1,4 +1,4 @@
-"""The world that the parameters of sim_node describe; no ROS is needed to look at it."""
+"""The world described by the parameters of sim_node; usable without ROS."""
 
 from __future__ import annotations
 
@@ -14,13 +14,14 @@ from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMET
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 
-# Of the range of the radio, for places that are drawn: the first metres part nobody.
+# Fraction of the radio range allowed between random start positions, so links survive the first
+# metres.
 CLOSE_BY = 0.75
 ARENA_FILE = 'arena.json'
 
 
 def with_defaults(given: Mapping[str, Value]) -> dict[str, Value]:
-    """Return the values of all parameters of the simulation."""
+    """Return all simulation parameters, with defaults filled in."""
     return {**{each.name: each.default for each in SIMULATION_PARAMETERS}, **given}
 
 
@@ -30,15 +31,15 @@ def write_arena(arena: Arena, path: Path) -> None:
 
 
 def read_arena(path: Path) -> Arena:
-    """Load the file of `write_arena`."""
+    """Load a file saved by `write_arena`."""
     return msgspec.json.decode(path.read_bytes(), type=Arena)
 
 
 def starts_from(values: Mapping[str, Value]) -> list[Pose]:
     """
-    Return the start poses that the parameters give; empty if they give none.
+    Return the start poses from the parameters, or an empty list if unset.
 
-    :raises ValueError: their number does not match the robots.
+    :raises ValueError: the number of poses does not match the number of robots.
     """
     robots, starts = cast('list[str]', values['robots']), cast('list[float]', values['starts'])
     if len(starts) not in (0, 3 * len(robots)):
@@ -52,7 +53,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
     """
     Return the world that the parameters describe.
 
-    :raises ValueError: they describe none, with what to change.
+    :raises ValueError: the parameters are invalid; the message says what to change.
     """
     robots = cast('list[str]', values['robots'])
     for robot in robots:
@@ -74,7 +75,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             tuple(robots),
             cast(int, values['objects']),
             starts,
-            # With a radio that reaches no further than robots stand apart there is no such place.
+            # If the radio range is within the spacing of the robots, no position is in reach.
             in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )
     except ValueError as error:
@@ -85,7 +86,7 @@ def namespaces_from(values: Mapping[str, Value]) -> dict[str, str]:
     """
     Return the absolute namespace of each robot.
 
-    :raises ValueError: they are none, with what to change.
+    :raises ValueError: the namespaces are invalid; the message says what to change.
     """
     robots = cast('list[str]', values['robots'])
     given = cast('list[str]', values['namespaces']) or [f'/{robot}' for robot in robots]

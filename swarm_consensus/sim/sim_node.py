@@ -1,11 +1,11 @@
 """
 sim_node: the robots of a swarm in a simulated world with walls, lidars and cameras (MuJoCo).
 
-It publishes `/clock`, and in the namespace of each robot what the bridge of Gazebo would: `odom`,
+It publishes `/clock` and, in each robot's namespace, the same topics as the Gazebo bridge: `odom`,
 `scan`, `camera/image_raw`, `camera/depth/image_raw`, the `camera_info` of both, `/tf` and
-`/tf_static`; `cmd_vel` drives the robot. On `/radio_links` it says who hears whom where they are.
-With `navigator` it also drives them to places, as Nav2 does. While it is inactive, time stands
-still.
+`/tf_static`; `cmd_vel` drives the robot. `/radio_links` lists the robots in radio range of each
+other. With `navigator` it also drives them to goals, like Nav2. Time is paused while the node is
+inactive.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ from swarm_consensus.simulation.embedded.physics import Physics, missing
 
 @value
 class Body:
-    """What a robot of the world has on the ROS side."""
+    """Odometry and ROS publishers of one simulated robot."""
 
     wheels: WheelOdometry
     odom: Any
@@ -50,7 +50,7 @@ class Body:
 
 
 class SimNode(WorldNode):
-    """The world of all robots."""
+    """Node that simulates the world shared by all robots."""
 
     restartable = False
 
@@ -71,7 +71,7 @@ class SimNode(WorldNode):
     # -- lifecycle ----------------------------------------------------------------------------
 
     def configure(self) -> None:
-        """Read the parameters, make the world and the entities."""
+        """Read the parameters, and create the world and the ROS entities."""
         values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name != 'autostart')
         self._settings.warn_of_unknown()
         problem = missing(render=float(cast(float, values['camera_rate'])) > 0.0)
@@ -111,7 +111,7 @@ class SimNode(WorldNode):
             self._subscribe(Twist, f'{namespace}/cmd_vel', on_command, DEPTH)
 
     def activate(self) -> None:
-        """Let time go on."""
+        """Resume simulation time."""
         assert self._world is not None and self._physics is not None
         self._report_due_s = 0.0
         at = messages.stamp(self._physics.time_s)
@@ -120,12 +120,12 @@ class SimNode(WorldNode):
         self._world.start()
 
     def deactivate(self) -> None:
-        """Have time stand still."""
+        """Pause simulation time."""
         if self._world is not None:
             self._world.stop()
 
     def release(self) -> None:
-        """Destroy the world and the entities; time begins anew after it."""
+        """Destroy the world and the ROS entities, which resets simulation time."""
         if self._world is not None:
             self._world.stop()
         self._world = None
@@ -151,10 +151,10 @@ class SimNode(WorldNode):
         if self._world is not None:
             self._world.drive(robot, speed, turn)
 
-    # -- from the world to ROS (thread of the world) ------------------------------------------
+    # -- from the world to ROS (world thread) ------------------------------------------------------
 
     def _passed(self) -> None:
-        """Tell the time, then what is seen at it."""
+        """Publish the clock, then the sensor data that is due."""
         assert self._physics is not None
         physics, now_s = self._physics, self._physics.time_s
         at = messages.stamp(now_s)
@@ -164,12 +164,12 @@ class SimNode(WorldNode):
         if self._schedule['scan'].due(now_s):
             period_s = 1.0 / cast(float, self._settings.values['scan_rate'])
             for robot, body in self._bodies.items():
-                # What nobody hears of is not measured.
+                # Skip sensors without subscribers.
                 if body.scan.get_subscription_count():
                     body.scan.publish(messages.scan(robot, at, physics.scan(robot), period_s))
         if self._schedule['camera'].due(now_s):
             for robot, body in self._bodies.items():
-                # One camera has both pictures, from one place and with the same lens.
+                # The colour and depth images share one camera pose and lens.
                 info = messages.camera_info(robot, at, physics.picture_size, physics.focal_px)
                 for publisher in body.camera_infos:
                     publisher.publish(info)
@@ -200,7 +200,7 @@ class SimNode(WorldNode):
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run sim_node; returns the exit code."""
+    """Run sim_node and return the exit code."""
     return program(SimNode, 'sim_node', __doc__, SIMULATION_PARAMETERS, arguments)
 
 

@@ -1,4 +1,4 @@
-"""The way of one robot to one place: it gets there, or says why not. No ROS."""
+"""A trip of one robot to one goal, ending in arrival or a failure reason. No ROS."""
 
 from __future__ import annotations
 
@@ -10,22 +10,22 @@ from numpy.typing import NDArray
 from swarm_consensus.sim.pilot import Map, Pilot
 from swarm_consensus.simulation.embedded.arena import Pose
 
-# As by default in Nav2: 0.25 m, and beside what stands on the place.
+# Goal tolerances, similar to the Nav2 default of 0.25 m; an occupied goal is reached next to it.
 REACHED_M, REACHED_RAD = 0.2, 0.2
-# The centre of a robot that touches nothing is so far from that of an object.
+# Distance from the centre of an object at which a robot stands clear of it.
 BESIDE_M, BESIDE_S = 0.9, 3.0
 PROGRESS_M = 0.1
-# Without progress for so long there is no way.
+# The trip fails after this long without progress.
 PATIENCE_S = 20.0
 
 
 class Trip:
     """
-    A robot under way.
+    The state of a robot driving to a goal.
 
-    :param place: x, y and yaw in the frame of the map.
-    :ivar outcome: None while it is under way; '' when it is there; else why it does not get there.
-    :ivar left_m: what is left of the way.
+    :param place: x, y and yaw in the map frame.
+    :ivar outcome: None while driving, '' on arrival, otherwise the failure reason.
+    :ivar left_m: remaining path length.
     """
 
     def __init__(self, ways: Map, place: Pose, now_s: float) -> None:
@@ -43,9 +43,9 @@ class Trip:
 
     def drive(self, pose: Pose, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:
         """
-        Return how to go on: speed in m/s and turn in rad/s.
+        Return the next linear (m/s) and angular (rad/s) velocity.
 
-        :param scan: of the lidar of the robot.
+        :param scan: the robot's lidar ranges.
         """
         here, there = pose[:2], self._place[:2]
         apart_m = math.dist(here, there)

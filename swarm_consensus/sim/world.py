@@ -1,8 +1,8 @@
 """
-The world in a thread of its own: time goes on at its pace, sensors look when they are due.
+The world thread: advances simulation time at the set pace and samples sensors when due.
 
-Callbacks of the middleware only leave commands here. The thread that renders has to be the one
-that gives the graphics back, so it does that whenever it ends.
+Middleware callbacks only queue commands here. The graphics context must be released by the thread
+that renders, so the thread releases it whenever it exits.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from swarm_consensus.simulation.embedded.physics import Physics
 
 class Timer:
     """
-    Something that is due so many times a second of the world.
+    A periodic timer in simulation time.
 
-    :param rate_hz: 0: never.
+    :param rate_hz: frequency; 0 disables the timer.
     """
 
     __slots__ = ('_done', '_rate_hz')
@@ -30,7 +30,7 @@ class Timer:
         self._done = 0
 
     def due(self, world_s: float) -> bool:
-        """Return whether it is due now; several times missed are one."""
+        """Return whether the timer is due; several missed periods count as one."""
         turns = int(world_s * self._rate_hz + 1e-6)
         if turns == self._done:
             return False
@@ -40,13 +40,13 @@ class Timer:
 
 class WorldThread:
     """
-    Lets time pass in a world until it is told to stop, and as often as it is started.
+    Thread that advances the simulation until stopped; it can be restarted.
 
-    :param physics: used by this thread alone while it runs.
-    :param pace: how fast; its factor may be changed.
-    :param clock_rate_hz: how often to look up, by the time of the world.
-    :param passed: called in the thread after every piece of time.
-    :param failed: called in the thread with what ended it, if anything did.
+    :param physics: the physics engine, used only by this thread while it runs.
+    :param pace: the simulation speed; its factor may be changed.
+    :param clock_rate_hz: frequency of `passed` calls, in simulation time.
+    :param passed: called in the thread after every time step.
+    :param failed: called in the thread with the exception that stopped it, if any.
     """
 
     def __init__(
@@ -67,19 +67,19 @@ class WorldThread:
         self._thread: threading.Thread | None = None
 
     def drive(self, robot: str, speed_mps: float, turn_radps: float) -> None:
-        """Have a robot go so from the next piece of time on; from any thread."""
+        """Set a robot's velocity from the next time step on; thread-safe."""
         self._commands.append((robot, speed_mps, turn_radps))
 
     def start(self) -> None:
-        """Let time go on."""
+        """Resume simulation time."""
         self._stop.clear()
-        # The time that the world stood still is not to be made up for.
+        # Reset the pace so that it does not catch up on the pause.
         self._pace.factor = self._pace.factor
         self._thread = threading.Thread(target=self._run, name='world', daemon=True)
         self._thread.start()
 
     def stop(self) -> None:
-        """Have time stand still; returns when it does."""
+        """Pause simulation time and wait for the thread to exit."""
         self._stop.set()
         if self._thread is not None and self._thread is not threading.current_thread():
             self._thread.join()

@@ -23,7 +23,7 @@ from swarm_consensus.sim.world import Timer
 from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 
-# The profiles with which rclpy subscribes to /clock, and tf2 publishes /tf_static.
+# QoS profiles that rclpy uses for /clock and tf2 uses for /tf_static.
 CLOCK_QOS = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 TF_STATIC_QOS = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 DEPTH = 10
@@ -35,7 +35,7 @@ SLOW = 0.8
 
 
 class WorldNode(ManagedNode):
-    """A subclass calls `_create_services` in `configure`, and `_advance` as its time passes."""
+    """Base node; subclasses call `_create_services` in `configure` and `_advance` each step."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
@@ -44,7 +44,7 @@ class WorldNode(ManagedNode):
         self._pace = Pace(1.0)
 
     def release(self) -> None:
-        """Destroy the entities."""
+        """Destroy the ROS entities."""
         self._entities.close()
         self._navigation = None
 

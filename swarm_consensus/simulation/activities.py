@@ -1,9 +1,9 @@
 """
-Activities of missions on virtual time: each in a thread, of which never more than one runs.
+Mission activities on virtual time: one thread each, with only one running at a time.
 
-An activity is an ordinary function that may wait. The world hands it the turn and goes on only when
-it has ended or waits; what it waits for is virtual time. So a run with activities is as much the
-matter of its seed as one without.
+An activity is an ordinary function that may wait. The world hands control to it and continues only
+once it finishes or waits for virtual time. A run with activities is therefore still determined by
+its seed.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from swarm_consensus.simulation.world import World
 
 
 class VirtualActivity(ActivityContext):
-    """One attempt that runs on virtual time."""
+    """One activity attempt that runs on virtual time."""
 
     def __init__(self, world: World, robot: str, job: ActivityJob, registry: Registry) -> None:
         super().__init__(job, self._put_soon, robot)
@@ -36,14 +36,14 @@ class VirtualActivity(ActivityContext):
         self._ended: ActivityEnded | None = None
         self._turn = threading.Semaphore(0)
         self._back = threading.Semaphore(0)
-        # A daemon: a run that ends amid an activity leaves it where it waits.
+        # Daemon thread: a run may end while an activity is still waiting.
         self._thread = threading.Thread(target=self._run, name=job.name, daemon=True)
 
     def wait(self, seconds: float) -> None:
         """
-        Let virtual time pass, unless it is asked to end.
+        Wait for virtual time to pass, unless the activity is cancelled.
 
-        :raises ActivityCancelled: it is.
+        :raises ActivityCancelled: the activity is cancelled.
         """
         if not self.cancelled:
             self._wakes_ns = self._world.now_ns + max(0, int(seconds * SECOND))
@@ -55,15 +55,15 @@ class VirtualActivity(ActivityContext):
     def _put_soon(self, item: Input) -> None:
         self._world.at(self._world.now_ns, lambda: self._world.put(self.robot, item))
 
-    # -- in the thread of the world ---------------------------------------------------------------
+    # -- in the world thread -----------------------------------------------------------------------
 
     def begin(self) -> None:
-        """Run until it waits or has ended."""
+        """Run the activity until it waits or finishes."""
         self._thread.start()
         self._hand_over()
 
     def stop(self, reason: str) -> None:
-        """Ask it to end; it hears of it at once."""
+        """Cancel the activity and wake it immediately."""
         if not self.cancelled and not self.gone:
             super().stop(reason)
             self._hand_over()
@@ -79,7 +79,7 @@ class VirtualActivity(ActivityContext):
             self.gone = True
             self._world.put(self.robot, self._ended)
 
-    # -- in its own -------------------------------------------------------------------------------
+    # -- in the activity thread --------------------------------------------------------------------
 
     def _run(self) -> None:
         self._turn.acquire()
@@ -89,9 +89,9 @@ class VirtualActivity(ActivityContext):
 
 class VirtualActivities:
     """
-    The activities that run at one robot.
+    The activities running on one robot.
 
-    :param registry: its code.
+    :param registry: the robot's activity implementations.
     """
 
     def __init__(self, world: World, robot: str, registry: Registry) -> None:
@@ -102,11 +102,11 @@ class VirtualActivities:
         self._running: dict[ActivityKey, VirtualActivity] = {}
 
     def hear(self, output: ActivityJob | ActivityStop | StoppedNotification) -> None:
-        """Begin an activity, or ask one to end, once the step that says so is over."""
+        """Start or cancel an activity after the current step finishes."""
         self._world.at(self._world.now_ns, lambda: self._carry_out(output))
 
     def lose(self) -> None:
-        """Forget them all: the robot is down."""
+        """Discard all activities because the robot is down."""
         for activity in self._running.values():
             activity.gone = True
         self._running.clear()

@@ -1,9 +1,9 @@
 """
-Clients of a simulated swarm: they propose, compare and set, read, and try again.
+Clients of a simulated swarm that propose, compare and set, read, and retry.
 
-A client does one thing after another. A try that gets no clear answer, because its time was up or
-its robot went down, may be repeated with the same request id at another robot. What nobody told
-how it ended stays of unknown outcome in the history.
+Each client runs one operation at a time. An attempt without a definite response, after a timeout or
+a crash, may be retried at another robot with the same request id. An operation that never gets a
+definite response stays in the history with an unknown outcome.
 """
 
 from __future__ import annotations
@@ -37,26 +37,26 @@ from swarm_consensus.simulation.register import UNDECIDED, Kind, Register
 from swarm_consensus.simulation.world import World
 
 TRIES_MAX = 4
-# What a robot says where a command was applied and its expectation did not hold; any other
-# refusal means that this try is not in the log.
+# Reason text for an applied command whose expectation failed; any other refusal means that the
+# attempt is not in the log.
 STANDS = 'stands at revision'
-# What it says where it takes no more proposals for now, as its byte budget is short.
+# Reason text of a robot that rejects proposals because its byte budget is exhausted.
 OVERLOADED = 'OVERLOADED'
-# Time for what must be answered at the end.
+# Timeout of the final requests, which must succeed.
 WELL_NS = 5 * SECOND
-# With a byte budget all takes longer: a robot that was away may need a snapshot first.
+# Timeout factor with a byte budget: a returning robot may need a snapshot first.
 BUDGET_FACTOR = 4
 
 
 @dataclass(slots=True)
 class _Try:
     """
-    What a client waits for.
+    A pending attempt of a client.
 
-    :param event: the operation in the history; None for a read that makes no history.
-    :param request_id: '' for one that the robot makes up.
-    :param boots: of the robot until then, where the subject is agreed; request ids of that level
-        are known to one boot of one robot.
+    :param event: the operation in the history; None for a read that is not recorded.
+    :param request_id: '' lets the robot generate the id.
+    :param boots: the robot's boot count at the time of the attempt; request ids for agreed subjects
+        are only known to one boot of one robot.
     """
 
     client: int
@@ -74,7 +74,7 @@ class Clients:
     """
     All clients of a run.
 
-    :param random: where their choices come from.
+    :param random: source of the clients' random choices.
     """
 
     def __init__(self, plan: Plan, world: World, checker: InvariantChecker, random: Random) -> None:
@@ -89,28 +89,28 @@ class Clients:
         self._seen: dict[str, Register] = {}
         self._ended = False
         self._must = False
-        # Tries that were put off and are made again.
+        # Number of postponed attempts waiting for a retry.
         self._put_off = 0
 
     @property
     def open(self) -> int:
-        """Return how many tries wait for an answer, or to be made."""
+        """Return the number of pending and postponed attempts."""
         return len(self._open) + self._put_off
 
     def start(self) -> None:
-        """Let all clients begin."""
+        """Start all clients."""
         for client in range(self._plan.clients):
             self._think(client)
 
     def stop(self) -> None:
-        """Let no operation begin any more; those under way may end."""
+        """Stop starting operations; pending ones may still finish."""
         self._ended = True
 
     def ask_everywhere(self) -> None:
         """
-        Have a write and a read answered at each robot, now that all is well.
+        Send a write and a read to each robot after all faults are healed.
 
-        :raises InvariantBroken: when one of them is not, as soon as that is told.
+        :raises InvariantBroken: one of them fails; raised when its response arrives.
         """
         self._must = True
         for robot in self._world.robots:
@@ -118,7 +118,7 @@ class Clients:
             event = self.history.begin(f'last read@{robot}', 'end', Kind.READ, '', ANY_REVISION)
             self._ask_read(_Try(-1, robot, 'end', event, True, '', 1, 0))
             if self._plan.agreed:
-                # Of two that propose at once one is told that something else was decided.
+                # Use one subject per robot, since one of two concurrent proposals would be refused.
                 subject = f'{self._plan.agreed[0]}/{robot}'
                 self._write(-1, robot, subject)
                 self._read_agreed(-1, robot, subject)
@@ -126,7 +126,7 @@ class Clients:
     def _count(self, outcome: str) -> None:
         self.outcomes[outcome] = self.outcomes.get(outcome, 0) + 1
 
-    # -- asking -----------------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def _think(self, client: int) -> None:
         pause_ns = self._random.randrange(self._plan.think_ns)
@@ -137,7 +137,7 @@ class Clients:
         return self._random.choice(up) if up else None
 
     def _act(self, client: int) -> None:
-        """Begin an operation."""
+        """Start an operation."""
         if self._ended:
             return
         robot = self._robot()
@@ -168,7 +168,7 @@ class Clients:
             name = f'read{self._keys + 1}@{robot}'
             event = self.history.begin(name, subject, Kind.READ, '', ANY_REVISION)
         elif kind > 0.9 or linearizable:
-            # The log and not one subject.
+            # Read the log rather than one subject.
             subject = ''
         self._ask_read(_Try(client, robot, subject, event, linearizable, '', 1, 0))
 
@@ -266,24 +266,24 @@ class Clients:
             self._world.now_ns, f'client {attempt.client} asks {attempt.robot}: {what}'
         )
 
-    # -- answers ----------------------------------------------------------------------------------
+    # -- responses ---------------------------------------------------------------------------------
 
     def hear(self, robot: str, output: Output) -> None:
-        """Take in what a robot tells."""
+        """Handle an output of a robot."""
         if isinstance(output, ProposeResponse):
             self._proposed(self._open.pop(output.key), output)
         elif isinstance(output, DecisionReadResponse):
             self._was_read(output.key, self._open.pop(output.key), output)
         elif isinstance(output, KeyValueResponse):
             if output.key < 0:
-                # The robot has asked by itself, for its shared state or a newer format.
+                # The robot's own request, for its shared state or a format upgrade.
                 return
             self._was_put(self._open.pop(output.key), output)
         elif isinstance(output, RangeResponse):
             self._ranged(output.key, self._open.pop(output.key), output)
 
     def lose(self, robot: str) -> None:
-        """Take note that a robot is down: whoever waits there gets no answer."""
+        """Handle a robot crash: its pending requests get no response."""
         for key, attempt in tuple(self._open.items()):
             if attempt.robot == robot:
                 del self._open[key]
@@ -376,7 +376,7 @@ class Clients:
     def _proposed_agreed(self, attempt: _Try, event: Event, decision: Decision) -> None:
         found = register_of(decision)
         done = decision.status is Status.DECIDED
-        # Who is told that what it expected stands now was refused before it did, in that epoch.
+        # If the reported revision is the expected one, the refusal preceded it, in the same epoch.
         stood = STANDS in decision.reason and decision.revision != event.expected
         if done or (decision.status is Status.REFUSED and stood):
             self._count('agreed' if done else 'agreed compared')
@@ -387,18 +387,19 @@ class Clients:
         if self._try_later(attempt, decision):
             return
         if attempt.client < 0:
-            # Others may ask once more for what was lost in the midst of the troubles.
+            # Only final requests must succeed; other clients may retry requests lost during the
+            # faults.
             self._hold_well(attempt, decision)
         if decision.status in (Status.UNKNOWN, Status.NO_QUORUM):
-            # At this level what waits for a quorum goes on.
+            # At this level, a proposal waiting for a quorum stays active.
             self._unclear(attempt)
         else:
-            # It was certainly not decided.
+            # The proposal was definitely not decided.
             attempt.refused += 1
             self._refused(attempt)
 
     def _try_later(self, attempt: _Try, decision: Decision) -> bool:
-        """At the end, make a try again that came while too much waited for the byte budget."""
+        """Schedule a retry of a final request that was refused as overloaded."""
         if not self._must or OVERLOADED not in decision.reason:
             return False
         self._put_off += 1
@@ -418,9 +419,9 @@ class Clients:
             self._unclear(attempt)
 
     def _refused(self, attempt: _Try) -> None:
-        """Go on after a try that is not in the log and never will be."""
+        """Handle an attempt that is not in the log and never will be."""
         if attempt.refused < attempt.tries:
-            # An earlier one may be.
+            # An earlier attempt may still be in the log.
             self._unclear(attempt)
             return
         self._count('refused')
@@ -432,7 +433,7 @@ class Clients:
         self._think(attempt.client)
 
     def _unclear(self, attempt: _Try) -> None:
-        """Go on after a try of which nobody told how it ended: again, or leave it open."""
+        """Handle an attempt with an unknown outcome: retry it or leave it open."""
         robot = self._robot()
         if self._is_agreed(attempt.subject):
             known = self._world.boots(attempt.robot) == attempt.boots

@@ -1,4 +1,4 @@
-"""What is known of the swarm from outside, for the invariants: disks, and what was committed."""
+"""Observed swarm state for the invariant checks: disk contents and committed entries."""
 
 from __future__ import annotations
 
@@ -10,31 +10,31 @@ from swarm_consensus.simulation.probe import Probe
 
 class InvariantBroken(Exception):
     """
-    A rule does not hold.
+    An invariant is violated.
 
-    :param rule: its name.
-    :param text: who broke it, and how.
+    :param rule: name of the invariant.
+    :param text: which robot violated it, and how.
     """
 
     def __init__(self, rule: str, text: str) -> None:
-        """Keep the rule; the message holds both."""
+        """Store the rule; the message contains the rule and the text."""
         self.rule = rule
         super().__init__(f'{rule}: {text}')
 
 
 class RobotFacts:
     """
-    One robot.
+    The observed state of one robot.
 
-    :ivar probe: of the boot under way; None while it is down.
-    :ivar leading: term in which it was seen to lead when last looked at; 0 for none. A robot that
-        is a quorum by itself leads before its term is on its disk, and tells nobody until it is: a
-        crash then leaves the term to others, so it does not count before.
-    :ivar term_kept: term on its disk.
-    :ivar commit: commit index when last looked at.
-    :ivar applied: last entry applied when last looked at.
-    :ivar last_index: end of the log on its disk.
-    :ivar rolled_back: its disk is an older copy, in this boot or the next one.
+    :ivar probe: probe of the current boot; None while the robot is down.
+    :ivar leading: term in which the robot was leader at the last check; 0 if it was not. A robot
+        that is a quorum by itself becomes leader before persisting its term and sends nothing until
+        then. A crash would leave that term to others, so it counts only once persisted.
+    :ivar term_kept: persisted term.
+    :ivar commit: commit index at the last check.
+    :ivar applied: last applied index at the last check.
+    :ivar last_index: last index of the persisted log.
+    :ivar rolled_back: whether the disk was replaced by an older copy, for this boot or the next.
     """
 
     def __init__(self, name: str) -> None:
@@ -54,19 +54,19 @@ class RobotFacts:
         self._had: set[tuple[int, int]] = set()
 
     def boot(self, probe: Probe, restored: Restored) -> None:
-        """Begin a boot from what the disk gave back."""
+        """Start a boot from the restored disk state."""
         self.probe = probe
         before, end = self._entries, (self.last_index, self.term_at(self.last_index))
         self.term_kept = restored.hard_state.term
         self._set_log(restored.entries, restored.snapshot)
         if end != (self.last_index, self.term_at(self.last_index)):
-            # Another disk than it had. What it had was there when commits rested on it.
+            # The disk has changed. Remember its old entries, since commits may have relied on them.
             self._had.update((entry.index, entry.term) for entry in before)
         self.role, self.term, self.commit, self.applied = probe.look()
         self.leading = 0
 
     def crash(self) -> None:
-        """End a boot."""
+        """Record a crash."""
         self.probe = None
         self.role = Role.FOLLOWER
         self.leading = 0
@@ -80,30 +80,30 @@ class RobotFacts:
         self.last_index = self._first_index - 1 + len(self._entries)
 
     def write(self, persist: Persist) -> None:
-        """Take a write of its disk in."""
+        """Record a disk write."""
         if persist.hard_state is not None:
             self.term_kept = persist.hard_state.term
         if persist.snapshot is not None:
             mark = persist.snapshot.mark
             if self.term_at(mark.index) != mark.term:
                 self._set_log((), persist.snapshot)
-            # Else what lies under the snapshot stays here, to be looked up.
+            # Otherwise keep the entries covered by the snapshot for lookups.
         if persist.entries:
             del self._entries[persist.entries[0].index - self._first_index :]
             self._entries += persist.entries
             self.last_index = persist.entries[-1].index
 
     def entry(self, index: int) -> Entry | None:
-        """Return an entry of the log on its disk; None where it is not there."""
+        """Return an entry of the persisted log, or None if it is missing."""
         place = index - self._first_index
         return self._entries[place] if 0 <= place < len(self._entries) else None
 
     def holds(self, entry: Entry) -> bool:
-        """Return whether an entry is on its disk, or was when the disk was damaged."""
+        """Return whether an entry is on disk, or was until the disk was damaged."""
         return self.term_at(entry.index) == entry.term or (entry.index, entry.term) in self._had
 
     def term_at(self, index: int) -> int:
-        """Return the term of an entry on its disk; 0 at the start of the log, -1: not there."""
+        """Return the term of a persisted entry; 0 at the start of the log, -1 if missing."""
         place = index - self._first_index
         if 0 <= place < len(self._entries):
             return self._entries[place].term
@@ -112,11 +112,11 @@ class RobotFacts:
 
 class Facts:
     """
-    The swarm.
+    The observed state of the swarm.
 
     :ivar committed: every entry that any robot was seen to apply, from index 1.
-    :ivar committed_in: highest term that a robot was in when it was seen to apply the last one:
-        the leaders of later terms must have them all.
+    :ivar committed_in: highest term in which a robot was seen to apply the last committed entry;
+        leaders of later terms must have all committed entries.
     """
 
     def __init__(self) -> None:

@@ -1,4 +1,4 @@
-"""What is said of a seed that failed: what broke, the last lines of its run, how to replay it."""
+"""Failure report for a seed: the error, the last trace lines and the replay command."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ class Lines(Protocol):
 
     @property
     def lines(self) -> Iterable[str]:
-        """Return the last lines of it."""
+        """Return the last lines of the trace."""
 
 
-# Runs a seed and keeps so many lines of its trace.
+# A function that runs a seed and keeps the given number of trace lines.
 RunSeed = Callable[[int, int], tuple[Any, Exception | None, Lines]]
 
 
@@ -24,11 +24,11 @@ def failure_text(
     seed: int, error: Exception, run_seed: RunSeed, command: str, lines_max: int = LINES_MAX
 ) -> str:
     """
-    Return all that is worth reading about a failure.
+    Return the failure report for a seed.
 
-    The run is repeated to get its lines: without them it is several times faster.
+    The run is repeated to collect the trace, because it is several times faster without one.
 
-    :param command: replays the seed.
+    :param command: command that replays the seed.
     """
     _, again, trace = run_seed(seed, lines_max)
     lines = [f'seed {seed}: the last of what happened', *trace.lines]

@@ -1,4 +1,4 @@
-"""Decodes the frames that robots send, including batches that travel in pieces, for observers."""
+"""Frame decoder for observers, which also reassembles batches sent in pieces."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _EXPANDER = Expander()
 
 
 class FrameReader:
-    """Reads frames in the order in which they were sent."""
+    """A decoder that reads frames in the order they were sent."""
 
     def __init__(self) -> None:
         self._lanes: dict[tuple[str, int, str, int], IncomingLane] = {}

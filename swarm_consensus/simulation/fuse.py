@@ -1,4 +1,4 @@
-"""Where the power of a robot can fail within a step: between any two things that others notice."""
+"""Power failure injection within a step, between any two externally visible effects."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from swarm_consensus.storage.memory import DurabilityPoint
 
 
 class CrashPoint(Enum):
-    """A moment of a step; the disk's are those of its writes."""
+    """A point within a step at which power can fail, including during disk writes."""
 
-    BEFORE_SEND = 'before_send'  # frames were made, none has left
-    AMID_SEND = 'amid_send'  # some have left
-    AFTER_SEND = 'after_send'  # all have left; a write that goes with them has not begun
+    BEFORE_SEND = 'before_send'  # frames are built but not sent
+    AMID_SEND = 'amid_send'  # some frames are sent
+    AFTER_SEND = 'after_send'  # all frames are sent; the accompanying write has not started
     BEFORE_WRITE = DurabilityPoint.BEFORE_WRITE.value
     MID_WRITE = DurabilityPoint.MID_WRITE.value
     AFTER_WRITE = DurabilityPoint.AFTER_WRITE.value
@@ -22,16 +22,16 @@ class CrashPoint(Enum):
 @dataclass(slots=True)
 class Fuse:
     """
-    Blows when a point is passed.
+    A trigger that cuts the power at a crash point.
 
-    :param count: at which passing, from 1.
+    :param count: which pass of the point triggers it, starting at 1.
     """
 
     point: CrashPoint
     count: int = 1
 
     def blows(self, point: CrashPoint) -> bool:
-        """Take note that a point is passed; returns whether the power fails there."""
+        """Count a pass of a crash point and return whether the power fails there."""
         if point is not self.point:
             return False
         self.count -= 1

@@ -1,4 +1,4 @@
-"""What the clients of a run asked and were told, as histories for the checker: one a subject."""
+"""Client requests and responses of a run, as one history per subject for the checker."""
 
 from __future__ import annotations
 
@@ -12,9 +12,10 @@ from swarm_consensus.simulation.register import UNDECIDED, Call, Kind, Register,
 @dataclass(slots=True)
 class Event:
     """
-    An operation of a client, from its first try to its end.
+    A client operation, from its first attempt to its completion.
 
-    :param invoked: number of its beginning among all beginnings and ends; -1 of its end: open.
+    :param invoked: position of the start among all starts and ends; `returned` is -1 while the
+        operation is open.
     """
 
     name: str
@@ -32,7 +33,7 @@ class History:
     """
     All operations of a run.
 
-    Virtual time stands still while a robot works, so order is told by counting.
+    Virtual time does not advance while a robot works, so a counter orders the events.
     """
 
     def __init__(self) -> None:
@@ -41,27 +42,27 @@ class History:
 
     @property
     def size(self) -> int:
-        """Return how many operations it has."""
+        """Return the number of operations."""
         return len(self._events)
 
     def begin(self, name: str, subject: str, kind: Kind, choice: str, expected: int) -> Event:
-        """Take note that an operation begins."""
+        """Record the start of an operation."""
         self._count += 1
         event = Event(name, subject, kind, choice, expected, self._count)
         self._events.append(event)
         return event
 
     def end(self, event: Event, done: bool, found: Register) -> None:
-        """Take note of an answer that tells what the operation did or saw."""
+        """Record a response that reports the operation's result."""
         self._count += 1
         event.returned, event.done, event.found = self._count, done, found
 
     def drop(self, event: Event) -> None:
-        """Take an operation out that had no effect and never will, or that only looked."""
+        """Remove an operation that is read-only or can never take effect."""
         self._events.remove(event)
 
     def operations(self) -> dict[str, list[Operation[Call]]]:
-        """Return the operations by subject; what has not ended is of unknown outcome."""
+        """Return the operations by subject; unfinished ones have an unknown outcome."""
         found: dict[str, list[Operation[Call]]] = {}
         for event in self._events:
             returned = event.returned if event.returned >= 0 else NEVER
@@ -72,9 +73,9 @@ class History:
 
     def check(self) -> None:
         """
-        Hold that there is an order that explains all answers.
+        Check that the history is linearizable.
 
-        :raises InvariantBroken: there is none.
+        :raises InvariantBroken: no order explains all responses.
         """
         for subject, operations in sorted(self.operations().items()):
             verdict = check(RegisterModel(), blur(operations))

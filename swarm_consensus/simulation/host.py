@@ -1,4 +1,4 @@
-"""One robot's place in a simulated world: its clock, its disk, and its way on the air."""
+"""The simulated host of one robot: its clock, disk and radio transport."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PERMILLE = 1_000
 
 
 class Surroundings(Protocol):
-    """What a robot needs of its world."""
+    """The interface that a host needs from its world."""
 
     @property
     def now_ns(self) -> int: ...  # noqa: D102
@@ -28,14 +28,14 @@ class Surroundings(Protocol):
     def observer(self) -> Observer: ...  # noqa: D102
 
     def at(self, time_ns: int, action: Callable[[], None]) -> None:
-        """Have something happen at a time."""
+        """Schedule an action at a given time."""
 
     def broadcast(self, sender: str, frames: Sequence[Frame]) -> None:
-        """Carry frames to the other robots."""
+        """Deliver frames to the other robots."""
 
 
 class Clock:
-    """A clock that is fast or slow, and never jumps."""
+    """A clock that may run fast or slow but never jumps."""
 
     __slots__ = ('_local_ns', '_since_ns', '_world', 'permille')
 
@@ -46,21 +46,21 @@ class Clock:
         self.permille = PERMILLE
 
     def now_ns(self) -> int:
-        """Return virtual time as this robot has it: the port `Clock`."""
+        """Return the robot's local virtual time; implements the `Clock` port."""
         return self._local_ns + (self._world.now_ns - self._since_ns) * self.permille // PERMILLE
 
     def run_at(self, permille: int) -> None:
-        """Change the speed from now on."""
+        """Change the clock rate from now on."""
         self._local_ns, self._since_ns = self.now_ns(), self._world.now_ns
         self.permille = permille
 
     def to_world_ns(self, local_ns: int) -> int:
-        """Return how long a time on this clock takes, rounded up."""
+        """Convert a local duration to world time, rounding up."""
         return -(-local_ns * PERMILLE // self.permille)
 
 
 class Host:
-    """One robot's place in the world: the transport of its runtime, its clock and its disk."""
+    """The simulated host of one robot: the transport, clock and disk of its runtime."""
 
     def __init__(
         self, world: Surroundings, place: str, config: RuntimeConfig, keys: Keys | None
@@ -68,7 +68,7 @@ class Host:
         self.place = place
         self.config = config
         self.keys = keys
-        # What survives a crash of the models, as the disk does.
+        # Model chunks survive a crash, like the disk.
         self.chunks = MemoryChunks()
         self.clock = Clock(world)
         self.disk: MemoryDisk
@@ -78,24 +78,24 @@ class Host:
         self.fuse: Fuse | None = None
         self.stalled = False
         self.waiting: list[Input] = []
-        # How long each write takes, until when one does, and whether this is a sign of life.
+        # Write duration, end time of the current write, and whether a keepalive is being sent.
         self.write_ns = 0
         self.writes_until_ns = 0
         self.stands_in = False
-        # When it is to be woken next, in world time, and for when a wake-up is planned.
+        # Next due time and currently scheduled wake-up, in world time.
         self.due_ns = 0
         self.planned_ns = -1
-        # What is on its way here, by the end of the slot in which it arrives.
+        # In-flight inputs, by the end of their arrival slot.
         self.arriving: dict[int, list[Input]] = {}
         self._world = world
 
     def use(self, disk: MemoryDisk) -> None:
-        """Put a disk in."""
+        """Attach a disk."""
         disk.crash_at = self._pass_disk
         self.disk = disk
 
     def send(self, frames: Sequence[Frame]) -> None:
-        """Put frames on the air: the port `Transport`."""
+        """Transmit frames; implements the `Transport` port."""
         if self.fuse is None or self.stands_in:
             self._put_on_air(frames)
             return
@@ -121,9 +121,9 @@ class Host:
 
     def pass_point(self, point: CrashPoint) -> None:
         """
-        Go on, unless the fuse blows here.
+        Pass a crash point and crash if the fuse triggers there.
 
-        :raises SimulatedCrash: it does.
+        :raises SimulatedCrash: the fuse triggers.
         """
         if self.fuse is not None and self.fuse.blows(point):
             raise SimulatedCrash(point.value)

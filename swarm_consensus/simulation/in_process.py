@@ -1,9 +1,9 @@
 """
 A whole swarm in one process: the same runtimes as on robots, on virtual time.
 
-What the nodes of a robot are for, DDS, a thread and a disk, is played by a `World`: an in-process
-radio, a virtual clock and memory. All else is the code that runs on robots: consensus, fusion,
-tasks and missions. One seed is one run, and a run goes as fast as the processor allows.
+A `World` replaces each robot's DDS, thread and disk with an in-process radio, a virtual clock and
+memory. Everything else is the production code: consensus, fusion, tasks and missions. The seed
+determines the run, which goes as fast as the CPU allows.
 """
 
 from __future__ import annotations
@@ -24,36 +24,36 @@ from swarm_consensus.simulation.shared_reading import SharedReading
 from swarm_consensus.simulation.world import World
 from swarm_consensus.transport.keys import Keys
 
-# As long as frames of 100 robots that share a radio wait for each other.
+# Typical queueing delay for the frames of 100 robots that share a radio.
 SLOT_NS = 10 * MILLISECOND
-# Hears (time in ns, robot, what it tells).
+# Callback that receives (time in ns, robot, output).
 Listener = Callable[[int, str, Output], None]
 
 
 class Settings(Protocol):
-    """What is known of one robot before it boots; `nodes.robot_settings` makes it of a file."""
+    """Boot settings of one robot; `nodes.robot_settings` builds them from a file."""
 
     @property
     def config(self) -> RuntimeConfig:
-        """Return the settings of its runtime."""
+        """Return the runtime configuration."""
 
     @property
     def keys(self) -> Keys | None:
-        """Return what it signs with; None: the swarm has no keys."""
+        """Return the signing keys, or None if the swarm has no keys."""
 
     @property
     def missions(self) -> Registry:
-        """Return the code of missions and activities that it has."""
+        """Return the robot's mission and activity implementations."""
 
 
 class Radio(Network):
     """
-    A radio whose frames wait for the end of a slot, and that may not reach everybody.
+    A radio with slotted delivery and an optionally limited range.
 
-    :param random: where all luck comes from.
-    :param loss: share of IP packets lost, 0..1; each receiver has its own luck.
-    :param reach: whether a frame gets from one robot to another now, by their names.
-    :raises ValueError: a loss that is no share.
+    :param random: source of all randomness.
+    :param loss: fraction of IP packets lost, 0..1; independent for each receiver.
+    :param reach: whether a sender can currently reach a receiver, given their names.
+    :raises ValueError: `loss` is outside 0..1.
     """
 
     def __init__(
@@ -65,7 +65,7 @@ class Radio(Network):
         self._reach = reach
 
     def passes(self, sender: str, receiver: str, packets: tuple[int, ...]) -> bool:
-        """Draw whether a datagram reaches the receiver; it never does out of range."""
+        """Decide at random whether a datagram arrives; out of range it never does."""
         in_range = self._reach is None or self._reach(sender, receiver)
         return in_range and super().passes(sender, receiver, packets)
 
@@ -78,13 +78,13 @@ class InProcessSwarm:
     """
     The robots of a swarm in this process.
 
-    :param robots: one a robot.
-    :param seed: of everything that is left to chance.
-    :param loss: share of IP packets that the radio loses.
-    :param reach: see `Radio`; None: everybody reaches everybody.
-    :param observer: told of everything.
-    :ivar world: with the clock and the robots, for faults: a crash, a stall, a skewed clock.
-    :ivar radio: to cut the swarm.
+    :param robots: settings of each robot.
+    :param seed: seed of all random choices.
+    :param loss: fraction of IP packets that the radio loses.
+    :param reach: see `Radio`; None puts all robots in range of each other.
+    :param observer: receiver of all simulation events.
+    :ivar world: the clock and the robots; use it to inject crashes, stalls and clock skew.
+    :ivar radio: the network; use it to partition the swarm.
     """
 
     def __init__(
@@ -128,38 +128,38 @@ class InProcessSwarm:
         return self.world.now_ns / SECOND
 
     def listen(self, listener: Listener) -> None:
-        """Have somebody hear everything that robots tell from now on, in its order."""
+        """Register a listener for all future robot outputs, in order."""
         self._listeners.append(listener)
 
     def put(self, robot: str, item: Input) -> None:
-        """Give an input to a robot now, as its nodes would."""
+        """Pass an input to a robot immediately, as its nodes would."""
         self.world.put(robot, item)
 
     def run(self, seconds: float) -> None:
-        """Let virtual time pass."""
+        """Advance virtual time."""
         self.world.run(self.world.now_ns + round(seconds * SECOND))
 
     def crash(self, robot: str) -> None:
-        """Take a robot down without warning, with the activities that run there."""
+        """Crash a robot, along with its running activities."""
         self._activities[robot].lose()
         self._statuses.pop(robot, None)
         self.world.crash(robot)
 
     def status(self, robot: str) -> StatusReport | None:
-        """Return the newest status that a robot has told; None: it has told none since its boot."""
+        """Return a robot's latest status, or None if it has reported none since boot."""
         return self._statuses.get(robot)
 
     @property
     def leader(self) -> str:
-        """Return who leads in the newest term that a robot tells of; '' for nobody."""
+        """Return the leader of the newest reported term, or '' if there is none."""
         told = [each.status for each in self._statuses.values()]
         return max(told, key=lambda status: status.term).leader if told else ''
 
     def run_until_led(self, seconds_max: float = 30.0) -> str:
         """
-        Let time pass until most robots follow one leader; returns its name.
+        Run until a majority follows one leader, and return its name.
 
-        :raises TimeoutError: they do not within so long.
+        :raises TimeoutError: this does not happen within `seconds_max`.
         """
         until_s = self.now_s + seconds_max
         while self.now_s < until_s:
@@ -181,11 +181,12 @@ class InProcessSwarm:
 
 class Decisions:
     """
-    What robots decide, as they tell it; a listener.
+    A listener that records the decisions reported by robots.
 
-    :ivar first: by subject, the first answer that any robot told, and when in ns.
-    :ivar told: by subject and robot, the newest answer.
-    :ivar contradictions: subjects on which two robots told different answers of one revision.
+    :ivar first: by subject, the time in ns and the first decision that any robot reported.
+    :ivar told: by subject and robot, the latest decision.
+    :ivar contradictions: subjects for which two robots reported different decisions at one
+        revision.
     """
 
     def __init__(self) -> None:
@@ -195,7 +196,7 @@ class Decisions:
         self._choices: dict[tuple[str, int], str] = {}
 
     def __call__(self, now_ns: int, robot: str, output: Output) -> None:
-        """Hear what a robot tells."""
+        """Handle an output of a robot."""
         if not isinstance(output, DecisionMade) or not output.decision.status.answered:
             return
         decision = output.decision

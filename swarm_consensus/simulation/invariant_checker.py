@@ -1,4 +1,4 @@
-"""Keeps the facts, and tells the invariants what happens, in an order that they can rely on."""
+"""Tracks the observed facts and passes events to the invariants in a fixed order."""
 
 from __future__ import annotations
 
@@ -31,10 +31,10 @@ from swarm_consensus.transport.frame import Frame, TrafficClass
 
 class InvariantChecker(Observer):
     """
-    Holds all invariants of one swarm.
+    Checker for all invariants of one swarm.
 
-    :ivar exactly_once: to be told what clients are told.
-    :ivar reads: to be told of reads and their answers.
+    :ivar exactly_once: must be given the responses that clients receive.
+    :ivar reads: must be given the reads and their responses.
     """
 
     def __init__(self) -> None:
@@ -64,30 +64,30 @@ class InvariantChecker(Observer):
         self._on_tell = self._those_with('told')
 
     def _those_with(self, hook: str) -> tuple[Invariant, ...]:
-        """Return the rules that do something in a hook."""
+        """Return the rules that override a hook."""
         nothing = getattr(Invariant, hook)
         return tuple(rule for rule in self._rules if getattr(type(rule), hook) is not nothing)
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Begin with what the disk gave back."""
+        """Initialize the robot's facts from its restored disk state."""
         facts = self.facts.robots.setdefault(robot, RobotFacts(robot))
         facts.boot(Probe(runtime), restored)
         for rule in self._rules:
             rule.booted(facts)
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Forget the boot; the disk stays."""
+        """Discard the robot's volatile state and keep its disk."""
         facts = self.facts.robots[robot]
         facts.crash()
         for rule in self._rules:
             rule.crashed(facts)
 
     def rolled_back(self, now_ns: int, robot: str) -> None:
-        """Note that its disk may know less than it did."""
+        """Record that the robot's disk may have lost data."""
         self.facts.robots[robot].rolled_back = True
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Tell what elections and agreements say; the rest is seen on disks."""
+        """Pass election and agreement messages to the rules; the rest is checked on disk."""
         for frame in frames:
             if frame.header.traffic_class == TrafficClass.AGREEMENT:
                 for _, message in self._reader.messages(frame):
@@ -98,14 +98,14 @@ class InvariantChecker(Observer):
                         rule.told(self.facts.robots[robot], to, message)
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
-        """Tell of the write, then take it in."""
+        """Notify the rules of the write, then record it."""
         facts = self.facts.robots[robot]
         for rule in self._on_write:
             rule.wrote(facts, persist)
         facts.write(persist)
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
-        """Look at the robot, and tell what is new."""
+        """Inspect the robot and notify the rules of changes."""
         facts = self.facts.robots[robot]
         probe = facts.probe
         if probe is None:
@@ -137,7 +137,7 @@ class InvariantChecker(Observer):
                         'state machine safety',
                         f'{robot.name} applies entry {index}, which is not on its disk',
                     )
-                # It came with a snapshot, whose digest is held against that of others.
+                # The entry came in a snapshot, whose digest is compared with those of other robots.
                 continue
             fresh = index == len(committed) + 1
             if fresh:

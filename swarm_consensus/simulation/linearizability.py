@@ -1,13 +1,13 @@
 """
-Is a history linearizable? A search for one order of the operations that explains every answer.
+Linearizability checker: searches for an order of the operations that explains every response.
 
-After Wing & Gong, "Testing and verifying concurrent objects" (1993), with the memory of Lowe,
-"Testing for linearizability" (2017): a set of operations with the state that they led to is
-looked at once. Histories of different keys are checked apart, which the locality of
-linearizability allows (Herlihy & Wing 1990; Horn & Kroening 2015 for keys of one object).
+It follows Wing & Gong, "Testing and verifying concurrent objects" (1993), with the memoization of
+Lowe, "Testing for linearizability" (2017): each pair of operation set and resulting state is
+visited once. Keys are checked separately, which the locality of linearizability allows (Herlihy &
+Wing 1990; Horn & Kroening 2015 for keys of one object).
 
-An operation whose outcome is not known may have taken effect at any time after its invocation,
-also after everything else, or never. So it never returns here, and an order may leave it out.
+An operation with an unknown outcome may take effect at any time after its invocation, or never. It
+is therefore modelled as never returning, and an order may omit it.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ StateT = TypeVar('StateT', bound=Hashable)
 InputT = TypeVar('InputT', bound=Hashable)
 InputT_contra = TypeVar('InputT_contra', bound=Hashable, contravariant=True)
 
-# Time of return of an operation of which nobody knows whether and when it took effect.
+# Return time of an operation whose outcome is unknown.
 NEVER = 1 << 62
 
 
@@ -30,10 +30,10 @@ class Operation(Generic[InputT]):
     """
     One operation on one object.
 
-    :param name: for people.
-    :param invoked: when it began.
-    :param returned: when its answer came; NEVER for none.
-    :param call: what was asked and, where an answer came, what it was; for the model.
+    :param name: human-readable name.
+    :param invoked: invocation time.
+    :param returned: response time; NEVER if there was no response.
+    :param call: the request and its response, if any; passed to the model.
     """
 
     name: str
@@ -43,15 +43,15 @@ class Operation(Generic[InputT]):
 
     @property
     def known(self) -> bool:
-        """Whether an answer came."""
+        """Whether a response arrived."""
         return self.returned < NEVER
 
 
 class Model(Protocol[StateT, InputT_contra]):
     """
-    What an object does when operations come one at a time.
+    The sequential specification of an object.
 
-    An answered operation that leaves one state unchanged must be a read: it changes no state.
+    An answered operation that leaves one state unchanged must be a read, which changes no state.
     """
 
     def initial(self) -> StateT:
@@ -61,8 +61,8 @@ class Model(Protocol[StateT, InputT_contra]):
         """
         Return the state after an operation.
 
-        :param known: whether the answer in `call` is to be explained; else any would do.
-        :returns: None where the operation cannot give that answer in that state.
+        :param known: whether the response in `call` must match; otherwise any response is valid.
+        :returns: None if the operation cannot give that response in that state.
         """
 
 
@@ -73,8 +73,8 @@ class Verdict:
 
     :param linearizable: whether an order was found.
     :param order: names in the longest order that was found.
-    :param stuck: names of the operations that should have come next where none fits.
-    :param states: how many steps were tried.
+    :param stuck: names of the candidates for the next operation, none of which fits.
+    :param states: number of steps tried.
     """
 
     linearizable: bool
@@ -84,7 +84,7 @@ class Verdict:
 
 
 class SearchTooLong(RuntimeError):
-    """The history has too many operations at once to be decided within the bound."""
+    """The history has too many concurrent operations to check within the step limit."""
 
 
 def check(
@@ -93,8 +93,8 @@ def check(
     """
     Check the history of one object.
 
-    :param steps_max: bound on the search.
-    :raises SearchTooLong: it was not decided within the bound.
+    :param steps_max: maximum number of search steps.
+    :raises SearchTooLong: the search exceeded `steps_max`.
     """
     operations = sorted(history, key=lambda o: (o.invoked, o.returned))
     return _Search(model, operations, steps_max).run()
@@ -102,10 +102,10 @@ def check(
 
 class _Search(Generic[StateT, InputT]):
     """
-    Depth first, without recursion. The operations are numbered by their invocation.
+    Iterative depth-first search over the operations, numbered by invocation time.
 
-    An operation may come next if it is not placed yet, and was invoked before each of those
-    that are not placed has returned.
+    An operation may come next if it is unplaced and was invoked before any unplaced operation
+    returned.
     """
 
     def __init__(
@@ -117,8 +117,8 @@ class _Search(Generic[StateT, InputT]):
         self._steps = 0
         self._known = sum(1 << i for i, o in enumerate(operations) if o.known)
         self._seen: set[tuple[int, StateT]] = set()
-        # The operation of unknown outcome before each one that asks for the very same: whatever
-        # one of them could do, the earlier one could do as well, so it comes first.
+        # For each operation with an unknown outcome, the previous identical one. The earlier one
+        # can always take its place, so it is placed first.
         self._twins: list[int] = []
         last: dict[InputT, int] = {}
         for index, operation in enumerate(operations):
@@ -128,7 +128,7 @@ class _Search(Generic[StateT, InputT]):
                 last[operation.call] = index
 
     def run(self) -> Verdict:
-        """Search; see `check`."""
+        """Run the search; see `check`."""
         apply, operations = self._model.apply, self._operations
         state = self._model.initial()
         placed, order = 0, list[int]()
@@ -149,7 +149,7 @@ class _Search(Generic[StateT, InputT]):
             after = apply(state, operation.call, operation.known)
             if after is None:
                 continue
-            # An operation of unknown outcome that changes nothing is as good as left out.
+            # Placing a no-op with an unknown outcome is equivalent to omitting it.
             if after == state and not operation.known:
                 continue
             if after == state:
@@ -174,10 +174,10 @@ class _Search(Generic[StateT, InputT]):
             )
 
     def _candidates(self, placed: int) -> list[int]:
-        """Return what may come next; the last one is to be tried first."""
+        """Return the candidates for the next operation; the last one is tried first."""
         deadline = NEVER
         found = []
-        # All before the first that is not placed are placed.
+        # Skip to the first unplaced operation.
         first = (~placed & (placed + 1)).bit_length() - 1
         for index in range(first, len(self._operations)):
             if placed >> index & 1:
@@ -191,7 +191,7 @@ class _Search(Generic[StateT, InputT]):
             found.append(index)
             deadline = min(deadline, operation.returned)
         found = [index for index in found if self._operations[index].invoked <= deadline]
-        # Those that returned first are most likely to be first; the unknown wait until needed.
+        # Try the earliest response first, and operations with unknown outcomes last.
         found.sort(key=lambda index: -self._operations[index].returned)
         return found
 

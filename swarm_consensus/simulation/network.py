@@ -14,7 +14,7 @@ from random import Random
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 
-# Ethernet and Wi-Fi. `transport.budget.wire_bytes` assumes it too.
+# The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.
 MTU = 1_500
 IP_HEADER_BYTES = 20
 # The default transmit queue of a Linux interface.
@@ -24,12 +24,12 @@ QUEUE_PACKETS = 1_000
 @value
 class Faults:
     """
-    How bad the radio is. Each receiver of a frame has its own luck.
+    Radio fault settings, applied independently for each receiver.
 
-    :param loss: share of IP packets lost, 0..1.
-    :param duplication: share of frames that arrive twice, 0..1.
-    :param delay_min_ns: shortest way through the air.
-    :param delay_max_ns: longest; frames with different delays overtake each other.
+    :param loss: fraction of IP packets lost, 0..1.
+    :param duplication: fraction of frames duplicated, 0..1.
+    :param delay_min_ns: minimum delay.
+    :param delay_max_ns: maximum delay; different delays reorder frames.
     """
 
     loss: float = 0.0
@@ -42,7 +42,7 @@ def fragments(size: int, mtu: int) -> tuple[int, ...]:
     """
     Return the sizes of the IP packets that carry a datagram, with headers.
 
-    :param size: of the datagram on a link with the default MTU, as `wire_bytes` returns it.
+    :param size: datagram size on a link with the default MTU, as returned by `wire_bytes`.
     """
     if size <= mtu and size <= MTU:
         return (size,)
@@ -56,15 +56,16 @@ def fragments(size: int, mtu: int) -> tuple[int, ...]:
 
 class Network:
     """
-    Plans the fate of frames.
+    The network model that decides whether and when frames arrive.
 
-    :param random: where all luck comes from.
-    :ivar mtu: largest IP packet of the robots that are not in `mtus`.
-    :ivar mtus: by robot. A robot fragments by its own MTU and drops larger incoming packets.
-    :ivar bits_per_second: capacity that all robots share, first come first served; 0: unlimited.
-    :ivar queue_packets: most packets of one sender that wait for the channel.
+    :param random: source of all randomness.
+    :ivar mtu: MTU of the robots that are not in `mtus`.
+    :ivar mtus: MTU by robot. A robot fragments by its own MTU and drops larger incoming packets.
+    :ivar bits_per_second: capacity shared by all robots, first come first served; 0 means
+        unlimited.
+    :ivar queue_packets: maximum number of queued packets per sender.
     :ivar packets_by: IP packets that each sender has transmitted, including those that were lost.
-    :ivar bytes_by: their bytes, with IP, UDP and RTPS headers.
+    :ivar bytes_by: bytes that each sender has transmitted, with IP, UDP and RTPS headers.
     :ivar overflows: datagrams dropped at a full queue; they are not transmitted.
     """
 
@@ -79,12 +80,12 @@ class Network:
         self.bytes_by: Counter[str] = Counter()
         self.overflows = 0
         self._busy_until_ns = 0
-        # By sender, the time at which each queued packet will have left.
+        # By sender, the time at which each queued packet finishes transmitting.
         self._queues: defaultdict[str, deque[int]] = defaultdict(deque)
         self._cut: set[tuple[str, str]] = set()
-        # Single links that are missing, whatever else is cut and mended.
+        # Individual links that are down, independently of partitions.
         self._missing: set[tuple[str, str]] = set()
-        # Until when each link holds back what enters it.
+        # Time until which each link delays its frames.
         self._clogged: dict[tuple[str, str], int] = {}
 
     @property
@@ -110,23 +111,23 @@ class Network:
         }
 
     def cut_one_way(self, sender: str, receiver: str) -> None:
-        """Let nothing pass from one robot to another; the way back stays."""
+        """Cut the link from `sender` to `receiver`, but not the reverse."""
         self._cut.add((sender, receiver))
 
     def miss(self, links: Iterable[tuple[str, str]]) -> None:
-        """Let nothing pass over these links, (sender, receiver), and pass again over others."""
+        """Replace the set of missing links, given as (sender, receiver)."""
         self._missing = set(links)
 
     def clog(self, sender: str, receiver: str, until_ns: int) -> None:
-        """Have a link hold back all frames, and let them go together at a time."""
+        """Delay all frames on a link until the given time, then release them together."""
         self._clogged[sender, receiver] = until_ns
 
     def mend(self) -> None:
-        """Mend what is cut."""
+        """Restore the cut links."""
         self._cut.clear()
 
     def heal(self) -> None:
-        """Mend all links. What a clogged link holds back still comes when it was to come."""
+        """Restore all links; frames already delayed by a clog keep their arrival time."""
         self._cut.clear()
         self._missing.clear()
         self._clogged.clear()
@@ -136,7 +137,7 @@ class Network:
         return fragments(size, self.mtus.get(sender, self.mtu))
 
     def transmit(self, sender: str, packets: tuple[int, ...], now_ns: int) -> int | None:
-        """Queue and count one datagram; return the ns until it has left, or None on overflow."""
+        """Queue and count one datagram; return the ns until it is sent, or None on overflow."""
         wait_ns = 0
         if self.bits_per_second:
             queue = self._queues[sender]
@@ -155,7 +156,7 @@ class Network:
         return wait_ns
 
     def passes(self, sender: str, receiver: str, packets: tuple[int, ...]) -> bool:
-        """Draw whether all packets of a transmitted datagram reach the receiver."""
+        """Decide at random whether all packets of a datagram reach the receiver."""
         link = sender, receiver
         if link in self._cut or link in self._missing:
             return False
@@ -164,7 +165,7 @@ class Network:
         return self._random.random() >= 1 - (1 - self.faults.loss) ** len(packets)
 
     def delays(self, sender: str, receiver: str, now_ns: int) -> list[int]:
-        """Return the delays in ns after which a datagram that passes, and its duplicate, arrive."""
+        """Return the delays in ns of a delivered datagram and its duplicate, if any."""
         copies = 2 if self._random.random() < self.faults.duplication else 1
         held_ns = max(0, self._clogged.get((sender, receiver), 0) - now_ns) if self._clogged else 0
         low, high = self.faults.delay_min_ns, self.faults.delay_max_ns

@@ -1,4 +1,4 @@
-"""What the world tells of its robots to those who watch it; nobody who watches may change it."""
+"""Observer interface for simulation events; observers must not modify the world."""
 
 from __future__ import annotations
 
@@ -11,71 +11,71 @@ from swarm_consensus.transport.frame import Frame
 
 
 class Observer:
-    """Hears everything in the order in which it happens; this one does nothing with it."""
+    """Base observer, notified of all events in order; its hooks do nothing."""
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Hear that a robot has started, with what its disk gave back."""
+        """Handle a robot's boot, with the state restored from its disk."""
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Hear that a robot is down; `where` names the point of the step, '' between steps."""
+        """Handle a robot's crash; `where` is the crash point, or '' between steps."""
 
     def rolled_back(self, now_ns: int, robot: str) -> None:
-        """Hear that a robot that is down has an older copy of its disk."""
+        """Handle the rollback of a stopped robot's disk to an older copy."""
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Hear that frames have left a robot."""
+        """Handle frames sent by a robot."""
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
-        """Hear that a write is durable, before the robot itself does."""
+        """Handle a write that has become durable, before the robot is notified."""
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
-        """Hear that a step is over, or was cut short by a crash; then without outputs."""
+        """Handle the end of a step; `outputs` is empty if a crash interrupted it."""
 
     def noted(self, now_ns: int, text: str) -> None:
-        """Hear of a fault, or of what a client does, in words."""
+        """Handle a text note about a fault or a client action."""
 
 
 class Observers(Observer):
     """
-    Several observers, told one after another.
+    An observer that forwards each event to several others.
 
-    :param observers: in the order in which they are told.
+    :param observers: the observers, in notification order.
     """
 
     def __init__(self, *observers: Observer) -> None:
         self._observers = observers
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.booted(now_ns, robot, runtime, restored)
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.crashed(now_ns, robot, where)
 
     def rolled_back(self, now_ns: int, robot: str) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.rolled_back(now_ns, robot)
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.sent(now_ns, robot, frames)
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.wrote(now_ns, robot, persist)
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.stepped(now_ns, robot, outputs)
 
     def noted(self, now_ns: int, text: str) -> None:
-        """Tell all."""
+        """Forward the boot to all observers."""
         for observer in self._observers:
             observer.noted(now_ns, text)

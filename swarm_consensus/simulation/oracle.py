@@ -1,7 +1,7 @@
 """
-What the log means, worked out apart from the robots: each request once, in log order.
+An independent reference model of the log: it applies each request once, in log order.
 
-Written to be obvious and not fast, and with nothing of decision/ but the form of the commands.
+It favours clarity over speed, and uses only the command formats from decision/.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.simulation.register import UNDECIDED, Register
 
-# Before the name of a key, to tell it from a subject.
+# Prefix that distinguishes a key from a subject.
 KEY = 'key '
 
 
 @value
 class Effect:
     """
-    What a request did when it was applied.
+    The effect of an applied request.
 
-    :param index: entry in which it stood first.
-    :param done: whether it changed its subject.
-    :param register: how the subject stood after it.
+    :param index: index of the first entry that contained the request.
+    :param done: whether the request changed its subject.
+    :param register: state of the subject after the request.
     """
 
     index: int
@@ -39,7 +39,7 @@ class Effect:
 
 
 def _question(command: AnyCommand) -> tuple[str, int, str] | None:
-    """Return subject, expected number and choice of a command that has them."""
+    """Return the subject, expected revision and choice of a command that has them."""
     if isinstance(command, Command):
         return command.subject, command.expected_revision, command.choice
     if isinstance(command, KeyValueCommand) and command.put is not None:
@@ -49,16 +49,16 @@ def _question(command: AnyCommand) -> tuple[str, int, str] | None:
 
 
 class Oracle:
-    """The state after the entries that were committed so far, and all states before it."""
+    """The current and all earlier states produced by the committed entries."""
 
     def __init__(self) -> None:
         self.effects: dict[str, Effect] = {}
-        # Of each session, the sequence number below which nothing new is done any more.
+        # Per session, the sequence number below which new requests are ignored.
         self._floors: dict[str, int] = {}
         self._history: dict[str, list[tuple[int, Register]]] = {}
 
     def commit(self, entry: Entry) -> AnyCommand | None:
-        """Take the next entry in; returns its command where it has one that it took in first."""
+        """Apply the next entry; return its command if it is a new request, else None."""
         if entry.kind is not EntryKind.COMMAND:
             return None
         command = COMMANDS.decode(entry.data)
@@ -72,7 +72,7 @@ class Oracle:
         floor = self._floors.get(session, 0)
         self._floors[session] = max(floor, command.acked)
         if sequence < floor:
-            # Its proposer has given it up, and said so in a later command.
+            # The proposer abandoned this request, as reported in a later command.
             return None
         states = self._history.setdefault(subject, [(0, UNDECIDED)])
         revision = states[-1][1][0]
@@ -83,7 +83,7 @@ class Oracle:
         return command
 
     def register(self, subject: str, index: int) -> Register:
-        """Return how a subject stood after an entry."""
+        """Return the state of a subject after an entry."""
         for at, register in reversed(self._history.get(subject, [])):
             if at <= index:
                 return register

@@ -1,4 +1,4 @@
-"""Everything that a seed decides before a run begins: the swarm, its load and its troubles."""
+"""The run parameters derived from a seed: the swarm, its load and its faults."""
 
 from __future__ import annotations
 
@@ -16,25 +16,26 @@ from swarm_consensus.transport.keys import Keys
 @value
 class Plan:
     """
-    The draw of one seed.
+    The run parameters drawn from one seed.
 
-    :param configs: one a robot.
+    :param configs: configuration of each robot.
     :param clocks: speed of each robot's clock, in thousandths.
-    :param troubled_ns: how long there are faults.
-    :param clients: how many there are.
+    :param troubled_ns: duration of fault injection.
+    :param clients: number of clients.
     :param think_ns: longest pause of a client between two operations.
-    :param timeouts_ns: one of these is the timeout of an operation.
-    :param subjects: what the operations are about.
-    :param value_bytes: size of the values; large ones make a log that one frame cannot carry.
-    :param reads: share of reads among the operations.
+    :param timeouts_ns: possible timeouts of an operation.
+    :param subjects: subjects of the operations.
+    :param value_bytes: possible value sizes; large ones produce a log that does not fit in one
+        frame.
+    :param reads: fraction of operations that are reads.
     :param overhear: see `World`.
-    :param keys: share of operations on the key-value store, puts and reads.
-    :param agreed: subjects of the level agreed; () where the seed has none.
-    :param agreement: share of operations on these.
-    :param sharers: users of the shared state; 0: nobody shares anything.
-    :param dealt: what each robot holds in a swarm with keys; else None.
-    :param absent: names of sources of faults that this seed must not have.
-    :param vehemence: how much happens: mean number of faults of each kind in a second.
+    :param keys: fraction of operations that put or read keys in the key-value store.
+    :param agreed: subjects at the `agreed` level; () if the seed has none.
+    :param agreement: fraction of operations on agreed subjects.
+    :param sharers: number of shared state users; 0 disables them.
+    :param dealt: keys of each robot; None if the swarm has no keys.
+    :param absent: names of the fault sources excluded for this seed.
+    :param vehemence: mean number of faults of each kind per second.
     """
 
     configs: tuple[RuntimeConfig, ...]
@@ -57,7 +58,7 @@ class Plan:
 
 
 def draw(seed: int) -> Plan:
-    """Draw everything from a seed."""
+    """Generate the plan for a seed."""
     random = Random(f'{seed}/plan')
     count = random.choice([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7])
     # In these swarms most robots are not neighbours. They have no agreed subjects, which are slow.
@@ -67,10 +68,10 @@ def draw(seed: int) -> Plan:
     robots = tuple(f'r{n + 1}' for n in range(count))
     heartbeat_ticks = random.choice([1, 2, 3])
     ranks = random.choice([1, 1, 2, 9])
-    # Either people change the membership, or disks are damaged and the swarm does it by itself:
-    # people could leave just those who are damaged.
+    # Never combine manual membership changes with disk damage, where the swarm reconfigures itself:
+    # a manual change could leave only damaged robots.
     damaged = random.random() < 0.4
-    # Under leases no clock may be faster or slower than the others by more than is configured.
+    # With leases, clocks must not drift apart by more than the configured bound.
     leases = random.random() < 0.15
     tick_ns = random.choice([10, 20]) * MILLISECOND
     election_ticks = heartbeat_ticks * random.choice([5, 10] if leases else [3, 5])
@@ -85,7 +86,8 @@ def draw(seed: int) -> Plan:
         proposal_timeout_ns=SECOND,
         presence_period_ns=SECOND,
         status_period_ns=SECOND,
-        # A quarter of it must be longer than frames of an earlier boot straggle: 100 ms here.
+        # A quarter of this must exceed the maximum delay of frames from an earlier boot, 100 ms
+        # here.
         name_probe_ns=random.choice([0, 0, 0, SECOND]),
         frame_bytes_max=random.choice([12_000, 60_000]),
         value_bytes_max=2_000,
@@ -95,8 +97,8 @@ def draw(seed: int) -> Plan:
         snapshot_entries=random.choice([5, 20, 60, 10_000]),
         trailing_entries=random.choice([0, 3, 1000]),
     )
-    # In some of these a disk is put back to an older copy instead: either trouble takes as many
-    # disks as a swarm can do without.
+    # Some seeds roll disks back instead of damaging them: either fault can use up the swarm's
+    # tolerance.
     copied = damaged and Random(f'{seed}/copies').random() < 0.3
     if copied:
         common = replace(common, name_probe_ns=SECOND)
@@ -112,8 +114,8 @@ def draw(seed: int) -> Plan:
     return Plan(
         configs=_draw_older(seed, configs),
         clocks=tuple(1000 + random.randint(-spread, spread) for _ in robots),
-        # An epoch of the level agreed is some hundred frames: such a seed is shorter.
-        # Where robots listen for their names first, all of it takes longer.
+        # Seeds with agreed subjects are shorter, as an epoch takes hundreds of frames. Seeds in
+        # which robots first probe for their names are longer.
         troubled_ns=random.choice([1, 3, 5]) * SECOND // (2 if agreed.subjects or large else 1)
         + 3 * SECOND * copied,
         clients=random.choice([1, 2, 3, 5]),
@@ -122,9 +124,9 @@ def draw(seed: int) -> Plan:
         subjects=('a', 'b', 'c')[: random.choice([1, 1, 2, 3])],
         value_bytes=random.choice([(0,), (0, 0, 0, 2000), (2000,)]),
         reads=random.choice([0.2, 0.5, 0.8]),
-        # Probes for a name are heard only where all is.
+        # Name probes are only received if robots overhear all frames.
         overhear=random.random() < 0.1 or copied,
-        # Every third seed; the others are the runs that they were before there were keys.
+        # Every third seed uses keys; the other seeds are unaffected.
         keys=0.0 if seed % 3 else 0.5,
         agreed=agreed.subjects,
         agreement=agreed.share,
@@ -145,29 +147,30 @@ def _draw_older(seed: int, configs: tuple[RuntimeConfig, ...]) -> tuple[RuntimeC
 
 def _draw_shared(seed: int, common: RuntimeConfig) -> tuple[int, RuntimeConfig]:
     """
-    Draw who shares state: every seventh seed has some, the others are the runs that they were.
+    Choose the shared state users of every seventh seed; other seeds are unaffected.
 
-    :returns: how many users there are, and the settings.
+    :returns: the number of users, and the configuration.
     """
     if seed % 7 != 1:
         return 0, common
     random = Random(f'{seed}/shared')
     return random.choice([1, 2, 4]), replace(
         common,
-        # Where there are bytes for little more than heartbeats, digests must not take them.
+        # With a budget that barely covers heartbeats, digests must not use it up.
         shared_digest_ns=random.choice([20, 20, 100, 500]) * MILLISECOND
         if not common.rate_per_peer
         else SECOND // 2,
-        # Robots that are only away are settled as well.
+        # Short values also retire robots that are only temporarily away.
         shared_retire_ns=random.choice([0, SECOND // 5, SECOND // 2, 86_400 * SECOND]),
     )
 
 
 def _draw_budget(seed: int, common: RuntimeConfig) -> RuntimeConfig:
     """
-    Draw a byte budget: every fifth seed has one, the others are the runs that they were before.
+    Choose a byte budget for every fifth seed; other seeds are unaffected.
 
-    It is a few times what the heartbeats alone take, so that at times nearly all has to wait.
+    The budget is a few times the heartbeat traffic, so almost all other traffic has to wait at
+    times.
     """
     if seed % 5 != 2:
         return common
@@ -182,7 +185,7 @@ def _draw_budget(seed: int, common: RuntimeConfig) -> RuntimeConfig:
 
 @value
 class _Agreed:
-    """What a seed has of the level agreed."""
+    """A seed's settings for the `agreed` level."""
 
     common: RuntimeConfig
     subjects: tuple[str, ...] = ()
@@ -192,9 +195,9 @@ class _Agreed:
 
 def _draw_agreed(seed: int, common: RuntimeConfig) -> _Agreed:
     """
-    Draw the level agreed: every fourth seed has it, the others are the runs that they were before.
+    Choose `agreed` level settings for every fourth seed; other seeds are unaffected.
 
-    From a stream of its own, so that all else in a seed stays what it is.
+    A separate random stream keeps the seed's other choices unchanged.
     """
     if seed % 8 not in (3, 4):
         return _Agreed(common)
@@ -202,7 +205,7 @@ def _draw_agreed(seed: int, common: RuntimeConfig) -> _Agreed:
     count = len(common.robots)
     lies = count >= 4 and random.random() < 0.6
     faults = (count - 1) // (3 if lies else 2)
-    # One proposal decides, or no client could decide anything by itself.
+    # One proposal must suffice, so that a single client can reach a decision.
     policy = Policy(
         name='g',
         labels=(),

@@ -1,9 +1,9 @@
 """
-How a robot stands inside: the one place that looks behind the runtime's back.
+Read-only access to a robot's internals: the only code that bypasses the runtime's API.
 
-The invariants are about what Raft keeps to itself: role, term, commit index, what is applied. A
-robot is not asked for it by its public ways, because looking must not change anything, and must
-be cheap enough to be done after each step.
+The invariants concern Raft's private state: role, term, commit index and applied entries. The
+public API is not used, because an inspection must have no side effects and be cheap enough to run
+after each step.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class Probe:
 
     @property
     def released_stops(self) -> Mapping[str, tuple[int, int]]:
-        """Return the last stop of each robot that the log has released, as far as it is applied."""
+        """Return each robot's last stop released by the applied log."""
         return self._state.of(StopReleases).ended
 
     @property
@@ -64,72 +64,72 @@ class Probe:
 
     @property
     def lost(self) -> bool:
-        """Return whether this robot lost its log, and no membership has dealt with that yet."""
+        """Return whether this robot lost its log and no membership change has handled that yet."""
         return bool(self._raft._lost)
 
     @property
     def listens(self) -> bool:
-        """Return whether this robot still listens for its name, and takes no part yet."""
+        """Return whether this robot is still probing for its name and not yet participating."""
         return self._members.probing
 
     @property
     def stands_still(self) -> bool:
-        """Return whether anything stands still for want of room on the disk."""
+        """Return whether any component is blocked by a full disk."""
         return self._work.held or self._agreed.held or self._shared.held
 
     @property
     def agrees(self) -> bool:
-        """Return whether there are subjects of the level agreed."""
+        """Return whether any subject uses the `agreed` level."""
         return self._agreed.used
 
     @property
     def agreed_held(self) -> bool:
-        """Return whether the level agreed stands still for want of room on the disk."""
+        """Return whether the `agreed` level is blocked by a full disk."""
         return self._agreed.held
 
     @property
     def forgot_what_it_said(self) -> bool:
-        """Return whether what this robot said in agreements was lost, and may not be over yet."""
+        """Return whether this robot lost its statements in agreements that may still be open."""
         return self._agreed.used and self._agreement.recovering
 
     @property
     def place(self) -> int:
-        """Return the place of this robot among those of its swarm, sorted."""
+        """Return this robot's index in the sorted list of robots."""
         return self._agreement.robots.index(self.name)
 
     @property
     def standing_hash(self) -> int:
-        """Return a hash of what this robot has settled at the level agreed."""
+        """Return a hash of this robot's settled state at the `agreed` level."""
         return self._agreed.standing_hash
 
     @property
     def faults_max(self) -> int:
-        """Return how many robots the level agreed bears; all where it is not used."""
+        """Return how many faulty robots the `agreed` level tolerates; all if it is unused."""
         thresholds = self._agreement.config.thresholds
         return thresholds.faults if self._agreed.used else thresholds.robots
 
     @property
     def pieces(self) -> PieceRules:
-        """Return how inputs of agreements are cut."""
+        """Return the rules for splitting agreement inputs into pieces."""
         return self._agreement.config.pieces
 
     def settled(self) -> Iterator[tuple[str, int, tuple[tuple[int, bytes], ...]]]:
-        """Give (name, newest epoch, recent epochs with hashes of their outcomes) of subjects."""
+        """Yield (name, newest epoch, recent epochs with outcome hashes) for each subject."""
         for subject in self._agreement._subjects:
             yield subject.name, subject.settled, subject.recent
 
     @property
     def shared_state(self) -> bytes:
-        """Return the shared state, as the bytes that equal states have in common."""
+        """Return the canonical encoding of the shared state."""
         return self._shared.replica.state.encode()
 
     @property
     def shared_level(self) -> int:
-        """Return how much of the history of the shared state is settled."""
+        """Return the level up to which the shared state's history is settled."""
         return self._shared.replica.level
 
     def shared_items(self, key: str) -> tuple[Item, ...]:
-        """Return what stands under a key of the shared state."""
+        """Return the items under a key of the shared state."""
         return items_at(self._shared.replica.state, key)
 
     @property
@@ -144,7 +144,7 @@ class Probe:
         return log.last_term, log.last_index
 
     def membership_at(self, index: int) -> Membership:
-        """Return the membership in force at an entry, or now where that is forgotten."""
+        """Return the membership at an entry, or the current one if that is no longer known."""
         try:
             return self._raft._memberships.at(index)
         except InvariantError:
@@ -152,5 +152,5 @@ class Probe:
 
     @property
     def membership(self) -> Membership:
-        """Return the membership in force at this robot."""
+        """Return this robot's current membership."""
         return self._raft._membership

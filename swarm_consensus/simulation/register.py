@@ -1,8 +1,7 @@
 """
-The model of one subject, or of one key, for the checker: a register whose number grows.
+The checker's model of one subject or key: a register with an increasing number.
 
-The number is the revision of a subject or the version of a key; what stands there is a choice or
-a value.
+The number is a subject's revision or a key's version; the content is a choice or a value.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ UNDECIDED: Register = (0, '')
 
 
 class Kind(Enum):
-    """What a client asks."""
+    """The type of a client operation."""
 
     WRITE = 'write'
     PUT = 'put'
@@ -31,15 +30,14 @@ class Kind(Enum):
 @value
 class Call:
     """
-    A question and its answer.
+    A request and its response.
 
-    :param kind: which question. A write and a put differ in their answers: a put that is refused
-        is told the number alone.
-    :param choice: write: what is to be in force.
-    :param expected: write: revision at which the subject must stand; ANY_REVISION: any.
-    :param done: write: whether the answer says that it is in force.
-    :param found: the register as the answer shows it: after the write where it was done, what
-        stood in its way where it was not, what was read.
+    :param kind: operation type. Unlike a refused write, a refused put returns only the number.
+    :param choice: for a write, the new choice.
+    :param expected: for a write, the required revision of the subject; ANY_REVISION accepts any.
+    :param done: for a write, whether the response reports success.
+    :param found: the register in the response: the new state after a successful write, the
+        conflicting state after a refused one, or the state read.
     """
 
     kind: Kind
@@ -50,14 +48,14 @@ class Call:
 
 
 class RegisterModel:
-    """A subject: a write raises its revision by one; compare-and-set refuses another revision."""
+    """Model of a subject: a write increments its revision; compare-and-set requires a match."""
 
     def initial(self) -> Register:
         """Return the state before the first operation."""
         return UNDECIDED
 
     def apply(self, state: Register, call: Call, known: bool) -> Register | None:
-        """Return the state after an operation, or None where its answer does not fit."""
+        """Return the state after an operation, or None if its response does not match."""
         if call.kind is Kind.READ:
             return state if not known or call.found == state else None
         fits = call.expected in (ANY_REVISION, state[0])
@@ -74,10 +72,11 @@ UNSEEN = '?'
 
 def blur(history: Iterable[Operation[Call]]) -> list[Operation[Call]]:
     """
-    Return a history that is linearizable exactly if this one is, and faster to decide.
+    Return an equivalent history that is faster to check for linearizability.
 
-    Where no answer shows what a write of unknown outcome wrote, it does not matter what it was.
-    Then all such writes with one expectation are alike, and the checker need not try them all.
+    If no response shows the value of a write with an unknown outcome, that value is irrelevant. All
+    such writes with the same expected revision are then interchangeable, and the checker need not
+    try each one.
     """
     operations = list(history)
     seen = {operation.call.found[1] for operation in operations if operation.known}

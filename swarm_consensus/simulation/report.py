@@ -1,4 +1,4 @@
-"""What is said of a seed that failed: what broke, the last lines of its run, how to replay it."""
+"""Text reports of a run: a summary, or the failure with its trace and replay command."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def command(seed: int) -> str:
 
 
 def description(report: Report) -> str:
-    """Return what is worth knowing of a run that held."""
+    """Return a summary of a successful run."""
     outcomes = ', '.join(f'{count} {name}' for name, count in sorted(report.outcomes.items()))
     return (
         f'seed {report.seed}: held. {report.robots} robots, {report.crashes} crashes, '
@@ -32,5 +32,5 @@ def _shared(report: Report) -> str:
 
 
 def failure_text(seed: int, error: Exception) -> str:
-    """Return all that is worth reading about a failure."""
+    """Return the failure report for a seed."""
     return failures.failure_text(seed, error, run_seed, command(seed))

@@ -1,8 +1,8 @@
 """
-Reads each batch once for all robots of a process that hear it.
+A codec that decodes each batch once for all its receivers in a process.
 
-On real robots each reads for itself what it hears. Here 99 of 100 would read again what one has;
-messages are values, which nobody changes, so all can have the same.
+Real robots each decode their own frames. In one process, 99 of 100 robots would repeat the same
+work; messages are immutable, so they can be shared.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ from typing import Any
 from swarm_consensus.runtime.wire import MESSAGE_KINDS
 from swarm_consensus.transport.codec import Buffer, Codec, Item
 
-# As many as may be on their way to robots at a time, and more.
+# Cache size; larger than the number of batches that can be in flight.
 BATCHES_MAX = 1_000
 
 
 class SharedReading(Codec[Any]):
-    """The codec of the messages between robots, which remembers what it has read last."""
+    """The message codec, with a cache of recently decoded batches."""
 
     def __init__(self) -> None:
         super().__init__(MESSAGE_KINDS)
         self._read: OrderedDict[bytes, tuple[Item[Any], ...]] = OrderedDict()
-        # The messages alone of batches in which none is for some robots only.
+        # Messages of the batches that contain only broadcasts.
         self._for_all: dict[bytes, tuple[Any, ...]] = {}
 
     def decode_batch(self, data: Buffer, receiver: str | None = None) -> tuple[Any, ...]:

@@ -1,11 +1,10 @@
 """
-Users of the shared state of a simulated swarm, and what must hold of it when all is healed.
+Simulated users of the shared state, and its invariants after all faults are healed.
 
-They write at any robot that is up, whatever is cut off or broken, and take down what was
-acknowledged. At the end all robots have the same state, byte for byte; what was acknowledged is in
-it, what was removed by somebody who had seen it is not, and the counter is the sum of the
-increments. Only what was acknowledged by a robot whose disk was found damaged later may be gone,
-with that disk.
+Users write at any running robot, regardless of faults, and record the acknowledgements. At the end,
+all robots have byte-identical state: it contains every acknowledged write, lacks items removed by a
+user who had seen them, and its counter is the sum of the increments. An acknowledged write may be
+lost only if the acknowledging robot's disk was later damaged.
 """
 
 from __future__ import annotations
@@ -28,10 +27,10 @@ COUNT = 'count'
 @dataclass(slots=True)
 class _Asked:
     """
-    One change.
+    One requested change.
 
-    :ivar told: it was acknowledged.
-    :ivar disks: how often the disk of the robot had been replaced by then.
+    :ivar told: whether the change was acknowledged.
+    :ivar disks: number of times the robot's disk had been replaced by then.
     """
 
     robot: str
@@ -42,12 +41,12 @@ class _Asked:
 
 class Sharers:
     """
-    All users of a run.
+    All shared state users of a run.
 
-    :param count: how many there are.
+    :param count: number of users.
     :param think_ns: longest pause of a user between two changes.
-    :param random: where their choices come from.
-    :ivar done: changes that were acknowledged.
+    :param random: source of the users' random choices.
+    :ivar done: number of acknowledged changes.
     """
 
     def __init__(self, count: int, world: World, think_ns: int, random: Random) -> None:
@@ -61,12 +60,12 @@ class Sharers:
         self._ended = False
 
     def start(self) -> None:
-        """Let all users begin."""
+        """Start all users."""
         for _ in range(self._count):
             self._think()
 
     def stop(self) -> None:
-        """Let no change begin any more."""
+        """Stop issuing changes."""
         self._ended = True
 
     def _think(self) -> None:
@@ -98,19 +97,19 @@ class Sharers:
         disks = self._world.disk(robot).replaced
         self._asked[key] = _Asked(robot, operation, disks)
         if operation.action is Action.REMOVE:
-            # It may be done though nobody is told so.
+            # The removal may take effect without being acknowledged.
             self._removed.add(operation.key)
         self._world.put(robot, SharedRequest(key, operation, SECOND))
 
     def hear(self, robot: str, output: Output) -> None:
-        """Take in what a robot tells."""
+        """Handle an output of a robot."""
         if isinstance(output, SharedResponse) and output.status is Status.DECIDED:
             request = self._asked[output.key]
             request.told = True
             request.disks = self._world.disk(robot).replaced
             self.done += 1
 
-    # -- after the healing ------------------------------------------------------------------------
+    # -- after healing -----------------------------------------------------------------------------
 
     @property
     def _probes(self) -> list[Probe]:
@@ -123,7 +122,7 @@ class Sharers:
         return max(probe.shared_level for probe in self._probes)
 
     def disagreement(self) -> str:
-        """Return what is not equal yet; '' where all is."""
+        """Return a description of how the states differ, or '' if they are equal."""
         if not self._count:
             return ''
         probes = self._probes
@@ -135,9 +134,9 @@ class Sharers:
 
     def check(self) -> None:
         """
-        Hold what is in the state, now that all have the same.
+        Check the contents of the converged state.
 
-        :raises InvariantBroken: something is missing, or there that must not be.
+        :raises InvariantBroken: an item is missing or unexpected.
         """
         if not self._count:
             return
@@ -162,9 +161,9 @@ class Sharers:
         self._hold_removed(there)
 
     def _hold_removed(self, there: set[str]) -> None:
-        """Hold that what was removed for good is not there."""
+        """Check that durably removed keys are absent."""
         if self.level:
-            # A settlement may undo a removal of what its author had to write again.
+            # A settlement may undo the removal of an item that its author had to rewrite.
             return
         for request in self._asked.values():
             kept = request.told and self._world.disk(request.robot).replaced == request.disks

@@ -1,4 +1,4 @@
-"""Many seeds on many cores."""
+"""Soak test runner that runs many seeds in parallel."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from swarm_consensus.runtime.garbage import tamed_garbage_collector
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.storm import Storm
 
-# Seeds that a process gets at once: handing over costs less than a run, but not nothing.
+# Seeds per worker task, to amortize the dispatch overhead.
 CHUNK = 8
 
 
 @value
 class Outcome:
     """
-    What a seed came to.
+    The result of one seed.
 
-    :param error: what broke; '' where nothing did.
-    :param totals: what is worth adding up over many seeds, by its name.
+    :param error: the failure message; '' on success.
+    :param totals: named counters to sum over all seeds.
     """
 
     seed: int
@@ -67,10 +67,10 @@ def soak(
     """
     Run the seeds `first` to `first + count - 1`.
 
-    :param jobs: processes.
-    :param run: runs a seed; a function of a module.
-    :returns: a context with the outcomes, in the order in which they end; the processes are gone
-        behind it. It raises `BrokenProcessPool` if something else ends one of them.
+    :param jobs: number of processes.
+    :param run: module-level function that runs a seed.
+    :returns: a context manager that yields the outcomes in completion order and stops the processes
+        on exit. It raises `BrokenProcessPool` if a process is killed externally.
     """
     end = first + count
     spawn = multiprocessing.get_context('spawn')

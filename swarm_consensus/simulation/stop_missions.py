@@ -23,7 +23,7 @@ from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 ACTION = 'move'
 CANCEL_NS = SECOND // 2
-# Such a goal ends only when it is cancelled.
+# A goal of this duration ends only when it is cancelled.
 ENDLESS_S = 10_000
 
 
@@ -36,12 +36,12 @@ async def trip(mission: Mission, steps: Any) -> None:
 
 
 def registry(_robot: str) -> Registry:
-    """Return the code of every robot; `ActionServer` carries out the activity."""
+    """Return the registry for any robot; `ActionServer` executes the activity."""
     return Registry({'trip': trip}, {ACTION: lambda context, seconds: None})
 
 
 def random_trip(name: str, robots: tuple[str, ...], random: Random) -> Begin:
-    """Return the operation that begins a mission of three random steps."""
+    """Return the operation that starts a mission of three random steps."""
     choices = ('', ANY_ROBOT, *robots), (1, 2, ENDLESS_S), [*map(int, Delivery)], (0, 3)
     steps = [[random.choice(list(each)) for each in choices] for _ in range(3)]
     return Begin(name, 'trip', pack(steps, 'the steps'))
@@ -58,10 +58,10 @@ class Goal:
 
 class ActionServer:
     """
-    The server of one robot, with the client in its consensus_node.
+    The action server of one robot, and its client in consensus_node.
 
-    :ivar goals: those that run, by id.
-    :ivar started: how many there have been.
+    :ivar goals: running goals, by id.
+    :ivar started: number of goals started.
     """
 
     def __init__(self) -> None:
@@ -71,7 +71,7 @@ class ActionServer:
         self.boot()
 
     def boot(self) -> None:
-        """Restart the client: it knows only what is on its disk."""
+        """Restart the client, keeping only its persisted state."""
         self._inputs: list[Input] = []
         self._awaited: dict[bytes, Goal] = {}
         self._journal = GoalJournal(self._disk, self._inputs.append)
@@ -90,7 +90,7 @@ class ActionServer:
         self.goals[name] = self._awaited[name] = Goal(output, now_ns + seconds * SECOND)
 
     def advance(self, now_ns: int, node_runs: bool) -> list[Input]:
-        """End the goals that are due; returns the inputs for the runtime."""
+        """Finish the goals that are due and return the inputs for the runtime."""
         self.goals = {name: goal for name, goal in self.goals.items() if now_ns < goal.ends_ns}
         if not node_runs:
             return []

@@ -1,10 +1,10 @@
 """
-One seed, one run: robots that drive are stopped and released while they crash, stall and are cut
-off. Who is said to be at rest is at rest, and a stop ends only by a release that people have asked
-for and that is committed, or that a person has given at that one robot.
+One seeded run: driving robots are stopped and released under crashes, stalls and partitions. A
+robot reported at rest must be at rest. A stop ends only through a committed release requested by an
+operator, or a local release at that robot.
 
-Each robot has a body that needs time to stop, and the gate that runs in velocity_gate. Missions
-run action steps meanwhile: no goal starts during a stop, and none outlives its mission.
+Each robot has a body that takes time to stop, and the real gate of velocity_gate. Missions run
+action steps concurrently: no goal may start during a stop or outlive its mission.
 """
 
 from __future__ import annotations
@@ -48,23 +48,23 @@ from swarm_consensus.simulation.world import World
 
 TROUBLES: tuple[type[Trouble], ...] = (Weather, Cuts, Gaps, Clogs, Stalls, Crashes, Blackouts)
 TROUBLED_NS = 12 * SECOND
-# Time for a healed swarm to do what it is told.
+# Time allowed for a healed swarm to carry out a request.
 CALM_NS_MAX = 15 * SECOND
 FRAME_NS = 100 * MILLISECOND
 SPEED = 0.5
 REST = 0.01
-# Before every stop.
+# Sorts before every stop.
 NONE = (-1, -1)
 
 
 @value
 class Report:
     """
-    What a run came to.
+    The result of a run.
 
-    :param at_rest: robots that were said to be at rest, over all answers.
-    :param unheard: robots that were said not to be heard.
-    :param goals: action goals that missions started.
+    :param at_rest: number of robots reported at rest, summed over all responses.
+    :param unheard: number of robots reported unreachable.
+    :param goals: number of action goals started by missions.
     """
 
     robots: int
@@ -77,7 +77,7 @@ class Report:
 
 
 class Body:
-    """A robot that drives as fast as its gate lets it."""
+    """A robot body that drives whenever its gate is open."""
 
     def __init__(self, braking: float) -> None:
         self.speed = 0.0
@@ -85,7 +85,7 @@ class Body:
         self.gate = VelocityGate(1000, REST, REST)
 
     def restart_gate(self, now_ns: int) -> None:
-        """Start the gate anew. DDS gives it what the robot's consensus_node has said last."""
+        """Restart the gate; DDS redelivers the last order of the robot's consensus_node."""
         order = self.gate.order
         self.gate = VelocityGate(1000, REST, REST)
         self.gate.obey(order, now_ns // MILLISECOND)
@@ -116,10 +116,11 @@ class StopStorm(Observer):
             )
             for robot in robots
         ]
-        # Stops that each robot has on its disk, and those that it knows in this boot.
+        # Stops that each robot has persisted, and stops that it knows in this boot.
         self._kept: dict[str, set[Stop]] = {robot: set() for robot in robots}
         self._known: dict[str, set[Stop]] = {robot: set() for robot in robots}
-        # What people wanted released: for all, and at one robot alone; and what the log released.
+        # Stops that operators asked to release, globally and locally; and releases committed in the
+        # log.
         self._released: set[Stop] = set()
         self._released_alone: dict[str, set[Stop]] = {robot: set() for robot in robots}
         self._committed: dict[str, tuple[int, int]] = {}
@@ -142,14 +143,14 @@ class StopStorm(Observer):
         self.world.at(0, self._frame)
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Note that a robot knows what its disk has, and that nobody has released it alone."""
+        """Reset a robot's known stops to the persisted ones and clear its local releases."""
         self._probes[robot] = Probe(runtime)
         self._servers[robot].boot()
         self._known[robot] = set(self._kept[robot])
         self._released_alone[robot] = set()
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
-        """Note what the log has released, wherever it was applied first."""
+        """Record the releases in the log when any robot first applies them."""
         for name, order in self._probes[robot].released_stops.items():
             if order > self._committed.get(name, NONE):
                 if not any(r.robot == name and r.order == order for r in self._released):
@@ -167,7 +168,7 @@ class StopStorm(Observer):
                 self._check_released(robot, 'starts a goal')
             self._servers[robot].deliver(output, now_ns)
         elif isinstance(output, NameTaken):
-            # Its own late frames, held back by a link. Somebody starts it again.
+            # Caused by the robot's own frames, delayed by a link. Simulate a manual restart.
             self.world.at(now_ns + SECOND, lambda: self._restart(robot))
         elif isinstance(output, StopResponse):
             self._answers[output.key] = output
@@ -193,14 +194,14 @@ class StopStorm(Observer):
     def _check_released(self, robot: str, does: str) -> None:
         alone = self._released_alone[robot]
         for stop in self._known[robot]:
-            # Of the stops that were called at a robot, the last stands for all.
+            # A robot's last stop supersedes all earlier stops requested there.
             if stop.order <= self._committed.get(stop.robot, NONE):
                 continue
             if not any(r.robot == stop.robot and r.order >= stop.order for r in alone):
                 raise InvariantBroken('stops', f'{robot} {does}, and {stop.name} still holds')
 
     def _frame(self) -> None:
-        """Let all bodies move, and their gates report."""
+        """Move all bodies and send their gates' reports."""
         world = self.world
         for robot, body in self._bodies.items():
             body.move(world.now_ns)
@@ -227,7 +228,7 @@ class StopStorm(Observer):
         for item in inputs:
             world.put(robot, item)
 
-    # -- people -----------------------------------------------------------------------------------
+    # -- operator actions --------------------------------------------------------------------------
 
     def _ask(self, robot: str, stop: bool, timeout_ns: int) -> int:
         self._key += 1
@@ -244,7 +245,7 @@ class StopStorm(Observer):
             return
         stops = runtime.feature(StopFeature).fleet.stops
         if not stops:
-            # A release that names none is for all that the robot knows when it comes to it.
+            # An empty release would apply to all stops that the robot knows when it processes it.
             return
         self._key += 1
         if alone:
@@ -265,7 +266,7 @@ class StopStorm(Observer):
         self._change_mission(robot, trip)
 
     def _act(self) -> None:
-        """Let somebody do something at one robot."""
+        """Perform a random operator action at one robot."""
         random = self._random
         robot = random.choice(self.world.robots)
         if random.random() < 0.25:
@@ -282,7 +283,7 @@ class StopStorm(Observer):
         else:
             self._release(robot, alone=True)
         for other in self.world.robots:
-            # What a robot believes just now, while it changes.
+            # Query each robot's view while it is changing.
             at_ns = self.world.now_ns + random.randint(0, 2 * SECOND)
             self.world.at(at_ns, partial(self._look, other))
         if random.random() < 0.1:
@@ -294,10 +295,10 @@ class StopStorm(Observer):
         """
         Run to the end.
 
-        :raises InvariantBroken: a rule does not hold.
+        :raises InvariantBroken: an invariant is violated.
         """
         world, random = self.world, self._random
-        # Until all robots know that all know what a stop is.
+        # Wait until every robot knows that all robots support stops.
         self._until('all may move', lambda: all(b.speed > 0 for b in self._bodies.values()))
         world.run(world.now_ns + 6 * SECOND)
         for robot in world.robots:
@@ -316,7 +317,7 @@ class StopStorm(Observer):
             if not world.up(robot):
                 world.start(robot)
         world.run(world.now_ns + 5 * SECOND)
-        # All hear a majority, so what people have released at one robot holds there again.
+        # All robots reach a majority now, so locally released stops apply again.
         for robot in world.robots:
             self._released_alone[robot] = set()
         key = self._ask(world.robots[0], stop=True, timeout_ns=CALM_NS_MAX)

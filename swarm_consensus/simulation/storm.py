@@ -1,10 +1,10 @@
 """
-One seed, one run: a swarm with clients and troubles, then all is healed and it must agree.
+One seeded run: a swarm with clients and faults, which must converge after healing.
 
-While there are troubles the invariants hold (simulation/invariants). Afterwards the swarm must be
-of use again: one leader, a proposal at every robot is committed, and one is agreed on where there
-are subjects of that level, all robots have the same state, all that was asked has an answer, and
-the clients' history is linearizable.
+The invariants (simulation/invariants) must hold during the faults. Afterwards the swarm must
+recover: there is one leader, a proposal from every robot is committed (and agreed, if there are
+agreed subjects), all robots have the same state, every request has a response, and the clients'
+history is linearizable.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from swarm_consensus.simulation.sharers import Sharers
 from swarm_consensus.simulation.trace import Trace
 from swarm_consensus.simulation.world import World
 
-# A healed swarm agrees within seconds; by then it never will.
+# Convergence timeout; a healed swarm normally converges within seconds.
 HEALED_NS_MAX = 30 * SECOND
 HEALED_STEP_NS = SECOND // 5
 
@@ -34,21 +34,21 @@ HEALED_STEP_NS = SECOND // 5
 @value
 class Report:
     """
-    What a run that held was like.
+    Statistics of a run that passed all checks.
 
-    :param digest: hash over everything that happened.
-    :param robots: how many.
-    :param troubles: names of the sources of faults.
-    :param steps: steps of all robots.
-    :param crashes: of all robots.
-    :param committed: entries.
-    :param term: the last one.
-    :param operations: of the clients, in the history.
-    :param outcomes: how often clients met which end.
-    :param epochs: of subjects of the level agreed that have ended.
-    :param shared: changes of the shared state that were acknowledged.
-    :param settled: level to which its history is settled.
-    :param beyond_help: so many voters lost their logs that nobody may ever lead again.
+    :param digest: hash of all events.
+    :param robots: number of robots.
+    :param troubles: names of the fault sources.
+    :param steps: total number of robot steps.
+    :param crashes: total number of crashes.
+    :param committed: number of committed entries.
+    :param term: the last term.
+    :param operations: number of client operations in the history.
+    :param outcomes: number of client operations per outcome.
+    :param epochs: number of finished epochs of agreed subjects.
+    :param shared: number of acknowledged changes to the shared state.
+    :param settled: level up to which the shared state's history is settled.
+    :param beyond_help: whether so many voters lost their logs that no leader can ever be elected.
     """
 
     seed: int
@@ -68,14 +68,14 @@ class Report:
 
 
 class _Losses(Observer):
-    """Tells the clients which robots go down, and counts."""
+    """Observer that counts crashes and reports them to the clients."""
 
     def __init__(self) -> None:
         self.clients: Clients | None = None
         self.count = 0
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Tell the clients."""
+        """Count the crash and notify the clients."""
         self.count += 1
         if self.clients is not None:
             self.clients.lose(robot)
@@ -85,8 +85,8 @@ class Storm:
     """
     The run of one seed.
 
-    :param trace: takes down what happens. Without one the run is quicker, and has no digest.
-    :param plan: None: the one that the seed draws.
+    :param trace: recorder of the run's events. Without one, the run is faster and has no digest.
+    :param plan: run parameters; None derives them from the seed.
     """
 
     def __init__(self, seed: int, trace: Trace | None = None, plan: Plan | None = None) -> None:
@@ -116,8 +116,8 @@ class Storm:
         """
         Run to the end.
 
-        :raises InvariantBroken: a rule does not hold.
-        :raises InvariantError: a robot found that one does not hold.
+        :raises InvariantBroken: an invariant is violated.
+        :raises InvariantError: an internal invariant of a robot is violated.
         """
         world = self.world
         nemesis = Nemesis(self._seed, world, self._plan)
@@ -133,8 +133,8 @@ class Storm:
             self._agree()
         self._clients.history.check()
         if not (beyond_help and self._sharers.level):
-            # Also where nobody may lead: the shared state waits for no quorum. But what was settled
-            # only the log tells.
+            # The shared state needs no quorum, so check it even without a leader, unless it has
+            # settlements, which require the log.
             self._share()
         facts = self._checker.facts
         return Report(
@@ -160,10 +160,10 @@ class Storm:
         self._clients.hear(robot, output)
         self._sharers.hear(robot, output)
 
-    # -- after the healing ------------------------------------------------------------------------
+    # -- after healing -----------------------------------------------------------------------------
 
     def _agree(self) -> None:
-        """Hold that the healed swarm is of use again, within a generous time."""
+        """Check that the healed swarm recovers within a generous timeout."""
         until_ns = self._healed_by_ns()
         self._wait(until_ns)
         self._clients.ask_everywhere()
@@ -174,7 +174,7 @@ class Storm:
         return self.world.now_ns + HEALED_NS_MAX * (BUDGET_FACTOR if budgeted else 1)
 
     def _share(self) -> None:
-        """Hold that all have the same shared state, with all in it that was acknowledged."""
+        """Check that the shared state converges and contains all acknowledged changes."""
         until_ns = self._healed_by_ns()
         while why := self._sharers.disagreement():
             if self.world.now_ns >= until_ns:
@@ -186,9 +186,9 @@ class Storm:
         """
         Return whether the membership of the longest log has no majority that kept its logs.
 
-        Damage spares a quorum of the robots that are up, but one that is down may have a later
-        membership on its disk. Nothing can be committed then, as it must not be, until people
-        bring a disk back; what was committed and told is held all the same.
+        Disk damage spares a quorum of the running robots, but a stopped robot may have a later
+        membership on disk. In that case nothing may be committed until an operator restores a disk;
+        entries already committed and reported are still checked.
         """
         probes = [
             robot.probe for robot in self._checker.facts.robots.values() if robot.probe is not None
@@ -204,7 +204,7 @@ class Storm:
             self.world.run(self.world.now_ns + HEALED_STEP_NS)
 
     def _disagreement(self) -> str:
-        """Return what is not well; '' where all is."""
+        """Return why the swarm has not converged, or '' if it has."""
         facts = self._checker.facts.robots
         leaders = [name for name, robot in facts.items() if robot.role is Role.LEADER]
         if len(leaders) != 1:
@@ -212,7 +212,7 @@ class Storm:
         probe = facts[leaders[0]].probe
         members = () if probe is None else probe.membership.robots
         if probe is not None and probe.membership.joint:
-            # Somebody who is there now may be on the way out, and has to be let in again.
+            # A current member may be leaving and will have to be added again.
             return 'the membership is changing'
         if out := [name for name in facts if name not in members]:
             return f'{out} have no place in the log'
@@ -242,8 +242,8 @@ def run_seed(seed: int, lines_max: int = 0) -> tuple[Report | None, Exception | 
     """
     Run a seed.
 
-    :param lines_max: lines of the trace that are kept.
-    :returns: the report or what went wrong, and the trace.
+    :param lines_max: maximum number of trace lines to keep.
+    :returns: the report or the exception, and the trace.
     """
     trace = Trace(lines_max)
     try:

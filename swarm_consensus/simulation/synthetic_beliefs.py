@@ -1,9 +1,9 @@
 """
-Robots of a swarm.yaml that see things, without cameras: what they believe is drawn at random.
+Random beliefs that replace cameras for the robots of a swarm.yaml.
 
-Now and then there is a new object for every subject with labels, and each robot has a belief about
-it, as an inference node would: mostly, but not always, for what the object is. What the swarm
-decides stands beside what robots would say alone, and beside a centre that has all beliefs.
+A new object appears periodically for every subject with labels, and each robot gets a belief about
+it, as from an inference node: usually correct, but not always. The swarm's decision is compared
+with those of single robots and with centralized fusion of all beliefs.
 """
 
 from __future__ import annotations
@@ -18,24 +18,23 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.subject_events import BeliefSeen
 from swarm_consensus.simulation.in_process import Decisions, InProcessSwarm
 
-# How far the logit of what an object is stands above the noise of all: about as weak as the
-# classifiers that swarms are worth it for.
+# Logit offset of the true label, and the noise on all logits: about as weak as the classifiers that
+# benefit from a swarm.
 SIGNAL, NOISE = 1.6, 1.0
-# Robots see the same object this long one after another at most, in s.
+# Maximum delay between the robots' sightings of one object, in s.
 LATE_S_MAX = 0.1
-# What is under way at the end gets so long.
+# Time allowed for pending decisions at the end.
 LAST_S = 3.0
 
 
 @value
 class Seen:
     """
-    An object and what was seen of it.
+    An object and the robots' observations of it.
 
-    :param labels: its possible answers.
-    :param truth: which it is.
-    :param alone: what each robot would say alone.
-    :param central: what a centre would say that has all beliefs.
+    :param truth: the true label.
+    :param alone: the label that each robot would choose alone.
+    :param central: the label that centralized fusion would choose.
     :param at_ns: when it was first seen.
     """
 
@@ -49,18 +48,18 @@ class Seen:
 @value
 class WitnessReport:
     """
-    How a run went.
+    The result of a run.
 
-    :param leader: at the end; '' for nobody.
-    :param objects: how many there were.
-    :param decided: on how many of them at least one robot told an answer.
-    :param right: how many of those answers are right.
-    :param alone: share of the beliefs of single robots that are right.
-    :param central: share of the objects that a centre with all beliefs gets right.
-    :param contradictions: objects on which two robots told different answers.
-    :param latencies_s: from first sight to first answer.
-    :param virtual_s: virtual time.
-    :param real_s: time that it took.
+    :param leader: the final leader; '' if there is none.
+    :param objects: number of objects.
+    :param decided: number of objects for which at least one robot reported a decision.
+    :param right: number of correct decisions.
+    :param alone: fraction of single-robot beliefs that are correct.
+    :param central: fraction of objects that centralized fusion classifies correctly.
+    :param contradictions: number of objects for which two robots reported different decisions.
+    :param latencies_s: times from first sighting to first decision.
+    :param virtual_s: elapsed virtual time.
+    :param real_s: elapsed wall-clock time.
     """
 
     robots: int
@@ -77,17 +76,17 @@ class WitnessReport:
 
     @property
     def factor(self) -> float:
-        """Return how many times faster than the time in it the run was."""
+        """Return the ratio of virtual time to wall-clock time."""
         return self.virtual_s / self.real_s if self.real_s else math.inf
 
 
 class SyntheticBeliefs:
     """
-    The eyes of a swarm.
+    Generator of synthetic observations for a swarm.
 
-    :param policies: those with labels are seen, an object for each at a time.
+    :param policies: each policy with labels gets one object per period.
     :param period_s: time between two objects.
-    :raises ValueError: nothing has labels.
+    :raises ValueError: no policy has labels.
     """
 
     def __init__(
@@ -106,12 +105,12 @@ class SyntheticBeliefs:
         swarm.listen(self.decisions)
 
     def show(self, seconds: float) -> None:
-        """Show objects for so long, from now, while the swarm runs."""
+        """Generate objects for the given duration while the swarm runs."""
         self._until_ns = self._swarm.world.now_ns + round(seconds * SECOND)
         self._next()
 
     def report(self, virtual_s: float, real_s: float) -> WitnessReport:
-        """Return how it went until now."""
+        """Return the results so far."""
         first = self.decisions.first
         right = sum(first[each.subject][1].decision.choice == each.truth
                     for each in self.seen.values() if each.subject in first)  # fmt: skip
@@ -172,7 +171,7 @@ class SyntheticBeliefs:
 
 
 class _Sight:
-    """A robot sees something."""
+    """Callback that delivers a belief to a robot."""
 
     __slots__ = ('_belief', '_robot', '_swarm')
 
@@ -194,12 +193,12 @@ def watch(
     split: bool = False,
 ) -> WitnessReport:
     """
-    Let a swarm find its leader, see objects for a while, and settle.
+    Run a swarm until it has a leader, show it objects, and let it settle.
 
-    :param split: whether it is cut in two, the smaller part first in order of names, in the middle
-        third of that time.
-    :raises TimeoutError: it finds no leader.
-    :raises ValueError: nothing has labels.
+    :param split: whether to partition the swarm during the middle third, by name order with the
+        smaller half first.
+    :raises TimeoutError: no leader is elected.
+    :raises ValueError: no policy has labels.
     """
     witnesses = SyntheticBeliefs(swarm, policies, seed)
     began_s = time.perf_counter()

@@ -1,8 +1,8 @@
 """
-What happened in a run: a hash over all of it, and on demand the lines for people.
+Trace of a run: a hash of all events and, on request, human-readable lines.
 
-The hash covers every frame, every write and every output with its time and robot, so two runs
-with equal hashes were the same to the last byte.
+The hash covers every frame, write and output with its time and robot, so runs with equal hashes are
+identical byte for byte.
 """
 
 from __future__ import annotations
@@ -19,26 +19,26 @@ from swarm_consensus.transport.frame import Frame
 
 
 class Trace(TraceLines, Observer):
-    """The trace of one run of robots."""
+    """The trace of one swarm run."""
 
     def __init__(self, lines_max: int = 0) -> None:
         super().__init__(lines_max)
         self._reader = FrameReader()
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Take a boot in."""
+        """Record a boot."""
         self._take(now_ns, robot, 'boots with ', restored)
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Take a crash in."""
+        """Record a crash."""
         self._take(now_ns, robot, 'crashes ', where)
 
     def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
-        """Take a write in."""
+        """Record a write."""
         self._take(now_ns, robot, 'writes ', persist)
 
     def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Take frames in."""
+        """Record sent frames."""
         for frame in frames:
             header, batch, _signature = frame
             self._hash.update(f'{now_ns} {header.sender} {header.to} {header.sequence} '.encode())
@@ -48,17 +48,17 @@ class Trace(TraceLines, Observer):
                     self._line(now_ns, robot, f'-> {to or "all"}: {message!r}')
 
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
-        """Take outputs in."""
+        """Record the outputs of a step."""
         for output in outputs:
             if not isinstance(output, StatusReport):
                 self._take(now_ns, robot, 'tells ', output)
             else:
-                # Most of it are counters, which would cost more than all the rest.
+                # Skip the status counters, which would cost more than everything else.
                 status = output.status
                 self._take(now_ns, robot, 'is ', (status.role, status.term, status.leader))
 
     def noted(self, now_ns: int, text: str) -> None:
-        """Take in what the simulation does."""
+        """Record a note from the simulation."""
         self._take(now_ns, '', text, '')
 
     def _take(self, now_ns: int, robot: str, verb: str, what: object) -> None:

@@ -1,4 +1,4 @@
-"""What all traces share: a hash over a run, and its last lines."""
+"""Base class of the traces: a hash of a run, and its last lines."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ class TraceLines:
     """
     The trace of one run.
 
-    :param lines_max: how many of the last lines are kept; 0: none, which is faster.
+    :param lines_max: number of most recent lines to keep; 0 keeps none and is faster.
     """
 
     def __init__(self, lines_max: int = 0) -> None:
@@ -22,7 +22,7 @@ class TraceLines:
 
     @property
     def digest(self) -> str:
-        """Return the hash over all that has happened so far, as hex digits."""
+        """Return the hex digest of all events so far."""
         return self._hash.hexdigest()
 
     def _keep(self, head: str, text: str) -> None:

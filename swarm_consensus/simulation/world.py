@@ -1,10 +1,10 @@
 """
 A swarm on virtual time.
 
-Each robot is the real `RobotRuntime` with its own memory disk and its own clock. It steps when
-something arrives and when its next tick is due, and every step is over at once: time passes only
-between steps. The power of a robot may fail within a step, where its fuse says. Where its disk is
-slow, what the robot sends behind a write leaves as much later, and what comes for it waits.
+Each robot is a real `RobotRuntime` with its own memory disk and clock. It steps when an input
+arrives or a tick is due. Steps are instantaneous: time passes only between them. A fuse can cut the
+power within a step. With a slow disk, frames sent after a write are delayed until it completes, and
+inputs are queued.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.frame import FORMAT_MARK, Frame, direct_receiver
 from swarm_consensus.transport.keys import Keys
 
-# A robot whose next tick is due now would otherwise be asked again at the same instant for ever.
+# Minimum sleep, so that a robot whose tick is due now is not woken forever at the same instant.
 SLEEP_NS_MIN = 1_000
 
 
@@ -42,18 +42,18 @@ class World:
     """
     Robots, network and time of one simulation.
 
-    :param seed: decides everything that is left to chance.
-    :param configs: one a robot.
-    :param listener: called with (time in ns, robot, output) for everything that a robot tells.
-    :param observer: told of everything.
-    :param overhear: whether a frame for one robot that is not direct is also given to the others,
-        which drop it unread. Without it a run is faster; the radio carries these copies either way.
-    :param keys: what each robot holds, by its name; a robot that is not among them has none.
-    :param models: that all robots share.
-    :param missions: the code of missions and activities that a robot has, by its name, at a boot.
-    :param slot_ns: frames arrive at the ends of slots of this length, and a robot takes all of a
-        slot in at one step, as it does that finds several when it wakes; 0: each on its own.
-    :param codec: with which robots read frames.
+    :param seed: seed of all random choices.
+    :param configs: configuration of each robot.
+    :param listener: called with (time in ns, robot, output) for every robot output.
+    :param observer: receiver of all simulation events.
+    :param overhear: whether a non-direct frame for one robot is also delivered to the others, which
+        drop it unread. Disabling it speeds up a run; the radio carries the copies either way.
+    :param keys: keys by robot name; unlisted robots have none.
+    :param models: models shared by all robots.
+    :param missions: called at boot with a robot's name; returns its missions and activities.
+    :param slot_ns: slot length. Frames arrive at the end of a slot and are processed in one step,
+        as when a real robot wakes up to several; 0 delivers each separately.
+    :param codec: codec that robots use to decode frames.
     """
 
     def __init__(
@@ -97,10 +97,10 @@ class World:
 
     def add(self, config: RuntimeConfig, place: str = '') -> None:
         """
-        Put a robot into the world and boot it.
+        Add a robot to the world and boot it.
 
-        :param place: what the world calls it; '': its name. Another place lets two robots of one
-            name meet.
+        :param place: the robot's id in the world; '' uses its name. Distinct places allow two
+            robots with the same name.
         """
         place = place or config.robot
         self._hosts[place] = Host(self, place, config, self._keys.get(config.robot))
@@ -108,7 +108,7 @@ class World:
         self.start(place)
 
     def configure(self, robot: str, change: Callable[[RuntimeConfig], RuntimeConfig]) -> None:
-        """Change the settings of a robot, from its next boot on."""
+        """Change a robot's configuration, effective from its next boot."""
         host = self._hosts[robot]
         host.config = change(host.config)
         self._index_names()
@@ -123,14 +123,15 @@ class World:
         return self._hosts[robot].config
 
     def disk(self, robot: str) -> MemoryDisk:
-        """Return a robot's disk, to switch its faults on."""
+        """Return a robot's disk, for fault injection."""
         return self._hosts[robot].disk
 
     def replace_disk(self, robot: str, clock_ms: int | None = None) -> None:
         """
-        Give a robot that is down an empty disk.
+        Replace the disk of a stopped robot with an empty one.
 
-        :param clock_ms: what its wall clock says from now on; None: it goes on. It counts boots.
+        :param clock_ms: new value of the robot's wall clock, which counts boots; None leaves it
+            unchanged.
         """
         host = self._hosts[robot]
         host.use(MemoryDisk())
@@ -138,16 +139,16 @@ class World:
             host.boots = clock_ms
 
     def put_back(self, robot: str, copy: DiskCopy) -> None:
-        """Put an older copy onto the disk of a robot that is down."""
+        """Restore an older copy to the disk of a stopped robot."""
         self._hosts[robot].disk.put_back(copy)
         self.observer.rolled_back(self.now_ns, robot)
 
     def runtime(self, robot: str) -> RobotRuntime | None:
-        """Return the runtime of a robot, to look at; None while it is down."""
+        """Return a robot's runtime for inspection, or None while it is down."""
         return self._hosts[robot].runtime
 
     def up(self, robot: str) -> bool:
-        """Return whether a robot runs."""
+        """Return whether a robot is running."""
         return self._hosts[robot].runtime is not None
 
     def boots(self, robot: str) -> int:
@@ -155,16 +156,16 @@ class World:
         return self._hosts[robot].boots
 
     def stalled(self, robot: str) -> bool:
-        """Return whether a robot runs and does nothing."""
+        """Return whether a robot is stalled."""
         return self._hosts[robot].stalled
 
-    # -- what happens to robots -----------------------------------------------------------------
+    # -- robot lifecycle and faults ----------------------------------------------------------------
 
     def start(self, robot: str, again: BeginAgain = BeginAgain(0, '')) -> bool:  # noqa: B008
         """
-        Boot a robot from its disk; returns whether it runs, which it cannot on a full disk.
+        Boot a robot from its disk; return False if the disk is full.
 
-        :param again: why its last boot ended, where it asked for another one.
+        :param again: the restart request that ended its last boot, if any.
         """
         host = self._hosts[robot]
         host.boots += 1
@@ -201,7 +202,7 @@ class World:
         return True
 
     def crash(self, robot: str, where: str = '') -> None:
-        """Take a robot down without warning; what it had not synced is gone."""
+        """Crash a robot; unsynced data is lost."""
         host = self._hosts[robot]
         host.runtime = None
         host.fuse = None
@@ -213,7 +214,7 @@ class World:
         self.observer.crashed(self.now_ns, robot, where)
 
     def leave(self, robot: str) -> None:
-        """Shut a robot down in order: it says farewell."""
+        """Shut a robot down cleanly, announcing its departure."""
         host = self._hosts[robot]
         if host.runtime is not None:
             host.runtime.farewell()
@@ -221,23 +222,23 @@ class World:
             self.crash(robot)
 
     def arm(self, robot: str, fuse: Fuse | None) -> None:
-        """Let the power of a robot fail at a point of its steps; None: not any more."""
+        """Schedule a power failure at a crash point; None cancels it."""
         self._hosts[robot].fuse = fuse
 
     def skew(self, robot: str, permille: int) -> None:
-        """Let the clock of a robot run at so many thousandths of the right speed from now on."""
+        """Set a robot's clock rate, in thousandths of the true rate."""
         self._hosts[robot].clock.run_at(permille)
 
     def slow_disk(self, robot: str, write_ns: int) -> None:
-        """Let each write of a robot's disk take so long from now on."""
+        """Set the duration of each write to a robot's disk."""
         self._hosts[robot].write_ns = write_ns
 
     def stall(self, robot: str) -> None:
-        """Let a robot do nothing: what comes for it waits."""
+        """Stall a robot; its inputs are queued."""
         self._hosts[robot].stalled = True
 
     def resume(self, robot: str) -> None:
-        """Let a robot go on after a stall, with all that came meanwhile at once."""
+        """Resume a stalled robot and deliver its queued inputs in one step."""
         host = self._hosts[robot]
         if host.stalled:
             host.stalled = False
@@ -245,22 +246,22 @@ class World:
             self._step(host, waiting)
 
     def chunks(self, robot: str) -> MemoryChunks:
-        """Return the chunks of models that a robot holds."""
+        """Return the model chunks that a robot holds."""
         return self._hosts[robot].chunks
 
     def put(self, robot: str, item: Input) -> None:
-        """Give an input to a robot now; a robot that is down does not get it."""
+        """Pass an input to a robot now; it is dropped if the robot is down."""
         self._step(self._hosts[robot], [item])
 
     # -- time -----------------------------------------------------------------------------------
 
     def at(self, time_ns: int, action: Callable[[], None]) -> None:
-        """Have something done at a time, after what is already planned for it."""
+        """Schedule an action, after those already scheduled for the same time."""
         self._count += 1
         heapq.heappush(self._agenda, (time_ns, self._count, action))
 
     def run(self, until_ns: int) -> None:
-        """Let time pass."""
+        """Advance time to `until_ns`."""
         agenda = self._agenda
         while agenda and agenda[0][0] <= until_ns:
             time_ns, _, action = heapq.heappop(agenda)
@@ -270,7 +271,7 @@ class World:
         self.now_ns = until_ns
 
     def broadcast(self, sender: str, frames: Sequence[Frame]) -> None:
-        """Carry each direct frame to its receiver, and any other frame to all other robots."""
+        """Deliver each direct frame to its receiver, and any other frame to all other robots."""
         now_ns, network = self.now_ns, self.network
         self.observer.sent(now_ns, sender, frames)
         for header, batch, signature in frames:
@@ -281,7 +282,8 @@ class World:
             for place, host in (self._named.get(direct, {}) if direct else self._hosts).items():
                 if place == sender:
                     continue
-                # A robot that is down costs no copy, but may boot before the frame arrives.
+                # No copy is transmitted for a robot that is down, but it may boot before the frame
+                # arrives.
                 copied = direct or host.runtime is not None
                 wait_ns = network.transmit(sender, packets, now_ns) if copied else 0
                 if wait_ns is None or not direct and self._is_spared(header.to, host.config.robot):
@@ -291,7 +293,7 @@ class World:
                         self._deliver(host, arrival, now_ns + wait_ns + delay_ns)
 
     def _is_spared(self, to: str, robot: str) -> bool:
-        """Return whether a robot need not be given a frame that is for another one."""
+        """Return whether delivery can be skipped because the frame is for another robot."""
         return to not in ('', robot) and not self._overhear and to[0] != FORMAT_MARK
 
     def _deliver(self, host: Host, arrival: FrameArrived, time_ns: int) -> None:
@@ -308,11 +310,11 @@ class World:
             waiting.append(arrival)
 
     def _end_slot(self, host: Host, ends_ns: int) -> None:
-        """Let the frames of a slot arrive together."""
+        """Deliver the frames of a slot together."""
         self._step(host, host.arriving.pop(ends_ns))
 
     def _wake(self, host: Host, time_ns: int) -> None:
-        """Let a robot do what is due by time alone, if this wake-up was not replaced."""
+        """Run a robot's due timers, unless this wake-up was superseded."""
         if host.planned_ns != time_ns or host.runtime is None:
             return
         host.planned_ns = -1
@@ -363,7 +365,7 @@ class World:
                 self._sleep(host)
 
     def _write_on(self, host: Host, runtime: RobotRuntime) -> None:
-        """Let a disk work, and the robot show with each heartbeat that it is there (driver.py)."""
+        """Wait for a slow write while the robot sends a keepalive each heartbeat (driver.py)."""
         heartbeat_ns = host.config.heartbeat_ticks * host.config.tick_ns
 
         def go_on() -> None:

@@ -1,10 +1,9 @@
 """
-What a robot must find again after a reboot: its vote, its log, what it said in agreements, the
-number of its boot.
+State that a robot persists across reboots: its vote, log, agreement statements and boot number.
 
-A port (port.py) with a twin in memory for simulation and an implementation on disk. Rules of this
-room: the standard library and `protocols` only; no clock; nothing is answered for before the disk
-has it; every error names the file and what to do, and none is repaired by forgetting.
+The port (port.py) has an on-disk implementation and an in-memory one for simulation. Package rules:
+import only the standard library and `protocols`; use no clock; acknowledge nothing before it is on
+disk; every error names the file and the remedy, and none is fixed by silently discarding data.
 """
 
 from swarm_consensus.storage.errors import (

@@ -1,13 +1,13 @@
 """
-Checksums of the log: each covers its entry and, by the one before it, the whole log up to there.
+Chained checksums of the log: each covers its entry and, through its predecessor, all earlier ones.
 
-A chain finds what a checksum per entry does not: an entry that is whole but old, or one that is
-missing, where the disk lost a write.
+Unlike per-entry checksums, a chain detects an entry that is intact but stale, or missing, after the
+disk lost a write.
 
-Over a snapshot the chain goes on: the entries behind its mark keep their links, and the value at
-the mark is kept in their stead, so that a snapshot rewrites no entry. Only where the log is cut off
-whole, because the snapshot is of a log that this robot did not have, does it start anew, from the
-checksum of the snapshot: entries of the log before cannot be taken for a part of the new one.
+The chain continues across a snapshot: entries after its mark keep their links and the value at the
+mark is stored, so a snapshot rewrites no entry. Only when the whole log is discarded, because the
+snapshot comes from a log that this robot did not have, does the chain restart from the snapshot's
+checksum. Old entries thus cannot be mistaken for part of the new log.
 """
 
 from __future__ import annotations
@@ -22,6 +22,6 @@ _ENTRY = struct.Struct('<QQBI')
 
 
 def link(before: int, entry: Entry) -> int:
-    """Return the checksum at an entry, given the one at the entry before it; 32 bits."""
+    """Return the 32-bit checksum of an entry, given that of the previous entry."""
     head = _ENTRY.pack(entry.index, entry.term, entry.kind, len(entry.data))
     return zlib.crc32(entry.data, zlib.crc32(head, before))

@@ -1,9 +1,8 @@
 """
-Where a robot keeps the chunks of models: a port, a twin in memory, and a folder.
+Storage for model chunks: a port, with in-memory and directory implementations.
 
-Chunks are named by what they hold, so one that is damaged or torn shows when it is read; it is then
-removed and fetched again. That is why nothing here is synced to the disk: what is lost can be had
-from the others. Any thread may call anything.
+Chunks are content-addressed, so a damaged or torn one is detected on read, removed and fetched
+again. Nothing is synced to disk, since peers can supply lost chunks. All methods are thread-safe.
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from typing import Protocol
 
 from swarm_consensus.protocols.model_exchange.blobs import CHUNK_BYTES, HASH_BYTES, chunk_hash
 
-# Chunks that are younger stay in any case: what they belong to may not be known yet.
+# Younger chunks are never collected, because their model may not be known yet.
 YOUNG_S = 120.0
 
 
@@ -25,16 +24,16 @@ class Chunks(Protocol):
     """The chunks that one robot holds."""
 
     def held(self, chunk: bytes) -> bool:
-        """Return whether a chunk is here, by its hash."""
+        """Return whether the chunk with this hash is stored."""
 
     def read(self, chunk: bytes) -> bytes | None:
-        """Return a chunk, checked; None where it is not here, or not what it should be."""
+        """Return a verified chunk, or None if it is missing or corrupt."""
 
     def keep(self, chunk: bytes, data: bytes) -> bool:
-        """Keep a chunk; False: there is no room."""
+        """Store a chunk; return False if there is no space."""
 
     def collect(self, used: Collection[bytes]) -> int:
-        """Let go of all chunks but these, and those that came only now; returns how many."""
+        """Remove all chunks that are neither used nor recent, and return how many."""
 
 
 class MemoryChunks:
@@ -62,10 +61,10 @@ class MemoryChunks:
 
 class FolderChunks:
     """
-    Chunks as files of a folder, which is made where it is not there.
+    Chunks stored as files in a directory, which is created if missing.
 
-    :param bytes_max: of all chunks together.
-    :raises OSError: the folder cannot be made or read.
+    :param bytes_max: maximum total size of the chunks.
+    :raises OSError: the directory cannot be created or read.
     """
 
     def __init__(self, folder: Path, bytes_max: int) -> None:
@@ -83,7 +82,7 @@ class FolderChunks:
             if len(chunk) == HASH_BYTES:
                 self._sizes[chunk] = path.stat().st_size
             elif path.suffix == '.part':
-                # Left by a write that a power failure ended.
+                # Left over from a write interrupted by a power failure.
                 path.unlink()
         self._bytes = sum(self._sizes.values())
 
@@ -112,10 +111,10 @@ class FolderChunks:
             part = self._path(chunk).with_suffix('.part')
             try:
                 part.write_bytes(data)
-                # Whole or not at all for whoever reads it meanwhile.
+                # Rename atomically so that concurrent readers never see a partial file.
                 os.replace(part, self._path(chunk))
             except OSError:
-                # A full disk, for instance; the chunk is not held, and whoever counts says so.
+                # For example a full disk; the caller reports that the chunk was not stored.
                 part.unlink(missing_ok=True)
                 return False
             self._sizes[chunk] = len(data)

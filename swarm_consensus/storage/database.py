@@ -1,4 +1,4 @@
-"""The files of SQLite under a robot's log: how they are made and opened, what errors mean."""
+"""The SQLite files of a robot's log: creation, opening and error translation."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ from swarm_consensus.storage.rows import SCHEMA, SCHEMA_VERSION, State, boot_row
 from swarm_consensus.storage.wal import FRAME_HEADER_BYTES, HEADER_BYTES
 
 DATABASE_FILE = 'log.sqlite'
-# What SQLite keeps beside a database; the last only where somebody opened it in another mode.
+# SQLite's auxiliary files; the last exists only if the database was opened in another mode.
 COMPANIONS = ('-wal', '-shm', '-journal')
 APPLICATION_ID = 0x53574331  # 'SWC1'
 PAGE_BYTES = 4096
-# Pages in the write-ahead log at which SQLite copies them into the database: one stall of a few
-# milliseconds every 500 small writes.
+# Write-ahead log size, in pages, at which SQLite checkpoints: one stall of a few milliseconds every
+# 500 small writes.
 CHECKPOINT_PAGES = 1000
-# Large batches pass the checkpoint's mark, so the preallocated log has room beyond it.
+# Large batches overshoot the checkpoint threshold, so the preallocated log has extra space.
 _WAL_PAGES = CHECKPOINT_PAGES + 64
 
-# Errors of the disk or the system; every other one means that the file is not as it was written.
+# Disk and system errors; any other code means that the file is corrupt.
 _WORLD_CODES = frozenset(
     {
         sqlite3.SQLITE_BUSY,
@@ -48,14 +48,14 @@ def create_database(
     path: Path, *, swarm: str, robot: str, incarnation: int = 0, lost: str = ''
 ) -> None:
     """
-    Make a database under another name and move it into place when it is whole.
+    Create a database under a temporary name and rename it when complete.
 
-    So a file of the right name that is empty was not left by a crash here: it is damage.
+    An empty file with the final name therefore indicates damage, not a crash during creation.
 
-    :param path: where it is to be; nothing may be there.
-    :param incarnation: last boot that it says it had.
-    :param lost: token of the loss, for a robot that lost its log and its records.
-    :raises sqlite3.Error, OSError: it cannot be made; nothing is at `path`.
+    :param path: final path of the database; it must not exist.
+    :param incarnation: last boot number to store.
+    :param lost: loss token, for a robot that lost its log and records.
+    :raises sqlite3.Error, OSError: creation failed; `path` does not exist.
     """
     folder = path.parent
     draft = folder / f'{DATABASE_FILE}.new'
@@ -80,7 +80,7 @@ def create_database(
         connection.execute(f'PRAGMA application_id = {APPLICATION_ID}')
         connection.execute(f'PRAGMA user_version = {SCHEMA_VERSION}')
         connection.execute('COMMIT')
-        # Closing would copy the log into the database too, and say nothing where it fails.
+        # Checkpoint explicitly: closing would do it too, but would hide a failure.
         connection.execute('PRAGMA wal_checkpoint(TRUNCATE)')
     finally:
         connection.close()
@@ -89,14 +89,14 @@ def create_database(
 
 
 def put_records(connection: sqlite3.Connection, change: RecordChange) -> None:
-    """Carry out in the table what a batch does to the records."""
+    """Apply a batch's record changes to the table."""
     if change.emptied:
         connection.executemany('DELETE FROM record WHERE slot = ?', change.emptied)
     connection.executemany('REPLACE INTO record VALUES (?, ?, ?, ?)', change.rows)
 
 
 def preallocate_wal(database: Path) -> None:
-    """Fill a missing log with zeros, which SQLite takes for an empty one, and sync it."""
+    """Create a missing write-ahead log filled with zeros (empty to SQLite), and sync it."""
     path = database.with_name(f'{database.name}-wal')
     if path.exists() and path.stat().st_size:
         return
@@ -107,7 +107,7 @@ def preallocate_wal(database: Path) -> None:
             file.flush()
             os.fsync(file.fileno())
     except OSError:
-        # Half a log is as good as none, but takes room.
+        # A partial log is useless and wastes space.
         path.unlink(missing_ok=True)
         raise
     sync_folder(database.parent)
@@ -117,18 +117,18 @@ def connect(path: Path) -> sqlite3.Connection:
     """
     Open a database with every commit synced.
 
-    :raises StorageError: the file system cannot do what that needs.
+    :raises StorageError: the file system does not support the required mode.
     """
-    # The runtime's thread alone uses it, which need not be the one that opens it.
+    # Only the runtime's thread uses the connection, but another thread may open it.
     connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False, timeout=1.0)
     try:
-        # Exclusive, set before the log is first used: no file of shared memory is needed, whose
-        # growth could fail on a full disk in ways that SQLite does not tell apart.
+        # Exclusive mode, set before the log is first used, avoids the shared-memory file, whose
+        # growth can fail on a full disk with errors that SQLite does not distinguish.
         connection.execute('PRAGMA locking_mode = EXCLUSIVE')
         connection.execute(f'PRAGMA page_size = {PAGE_BYTES}')
         connection.execute('PRAGMA synchronous = FULL')
         connection.execute(f'PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}')
-        # A damaged page must not be able to do more than be wrong.
+        # Limit the harm that a damaged page can do.
         connection.execute('PRAGMA trusted_schema = OFF')
         connection.execute('PRAGMA cell_size_check = ON')
         (mode,) = connection.execute('PRAGMA journal_mode = WAL').fetchone()
@@ -143,10 +143,10 @@ def connect(path: Path) -> sqlite3.Connection:
 @contextmanager
 def typed_errors(path: Path) -> Iterator[None]:
     """
-    Turn errors of SQLite and of the system into those of this room.
+    Translate SQLite and system errors into storage errors.
 
-    :raises StorageFull: no room; nothing was written.
-    :raises StorageDamaged: SQLite cannot make sense of the file.
+    :raises StorageFull: the disk is full; nothing was written.
+    :raises StorageDamaged: SQLite cannot parse the file.
     :raises StorageError: the disk or the system failed.
     """
     try:
@@ -158,12 +158,12 @@ def typed_errors(path: Path) -> Iterator[None]:
 
 
 def _typed(path: Path, error: sqlite3.Error) -> StorageError:
-    # No code: the module itself could not make sense of a value that it read.
+    # An error without a code means that the sqlite3 module could not parse a value it read.
     code = getattr(error, 'sqlite_errorcode', sqlite3.SQLITE_CORRUPT) & 0xFF
     if code == sqlite3.SQLITE_FULL:
         return StorageFull(path, 'no room on the disk; nothing was written')
     if code in _WORLD_CODES:
         name = getattr(error, 'sqlite_errorname', '')
         return StorageError(path, f'the disk failed: {error} ({name})')
-    # The statements are fixed and right, so what they meet is not what was written.
+    # The SQL statements are fixed and valid, so any other error means corrupt data.
     return StorageDamaged(path, 'an unknown place', str(error))

@@ -1,9 +1,8 @@
 """
-What can be wrong with the place where a robot keeps its log.
+Errors of a robot's log storage.
 
-Each names the file or folder and says what a person can do. None of them is ever answered by
-starting over with an empty log as if nothing had been in it: a robot that forgets its vote can
-vote twice.
+Each error names the file or directory and the remedy. None is handled by silently restarting with
+an empty log, because a robot that forgets its vote can vote twice.
 """
 
 from __future__ import annotations
@@ -13,28 +12,28 @@ from pathlib import Path
 
 class StorageError(Exception):
     """
-    Base of all; raised itself where the disk failed in a way that leaves its content unknown.
+    Base storage error; raised directly if a disk failure leaves the contents unknown.
 
-    :param path: file or folder concerned.
-    :param text: what is wrong and what to do, after the path.
+    :param path: the affected file or directory.
+    :param text: the problem and its remedy, shown after the path.
     """
 
     def __init__(self, path: Path | str, text: str) -> None:
-        """Keep the path; the message is `<path>: <text>`."""
+        """Store the path; the message is `<path>: <text>`."""
         self.path = Path(path)
         super().__init__(f'{path}: {text}')
 
 
 class StorageDamaged(StorageError):
     """
-    What was written is not what is read.
+    The data read differs from the data written.
 
-    :param where: place inside the file, e.g. 'log entry 17' or 'offset 4152'.
-    :param text: what is wrong there.
+    :param where: location in the file, e.g. 'log entry 17' or 'offset 4152'.
+    :param text: description of the damage.
     """
 
     def __init__(self, path: Path | str, where: str, text: str) -> None:
-        """Keep the place; the message says what the robot needs, `finding` only what was found."""
+        """Store the location; the message includes the remedy, `finding` does not."""
         self.where = where
         self.finding = f'{path}: damaged at {where}: {text}'
         super().__init__(
@@ -46,25 +45,25 @@ class StorageDamaged(StorageError):
 
 
 class StorageFull(StorageError):
-    """There is no room. Nothing of the write was kept, nothing before it was lost; try again."""
+    """The disk is full. The write had no effect, earlier data is intact; retry later."""
 
 
 class StorageForeign(StorageError):
-    """The folder belongs to another robot, another swarm or another program."""
+    """The directory belongs to another robot, swarm or program."""
 
 
 class StorageLocked(StorageError):
     """
-    Another process uses the folder.
+    Another process is using the directory.
 
-    :param pid: its process id; 0 where it could not be read.
+    :param pid: its process id; 0 if it could not be read.
     """
 
     def __init__(self, path: Path | str, pid: int, text: str) -> None:
-        """Keep the process id."""
+        """Store the process id."""
         self.pid = pid
         super().__init__(path, text)
 
 
 class StorageVersionError(StorageError):
-    """Another version of this package wrote the folder, in a format that this one cannot read."""
+    """Another version of this package wrote the directory in an incompatible format."""

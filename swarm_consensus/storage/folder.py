@@ -1,8 +1,8 @@
 """
-Where a robot keeps its log: one folder a robot, held by one process at a time.
+The storage directory: one per robot, locked by one process at a time.
 
-The default is the state directory of the user (XDG Base Directory Specification), which outlives
-reboots; a temporary folder is used only where somebody names one.
+The default is the user's state directory (XDG Base Directory Specification), which survives
+reboots; a temporary directory is used only if explicitly configured.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ LOCK_FILE = 'lock'
 
 def validate_name(what: str, name: str) -> str:
     """
-    Return the name if it can be that of a folder.
+    Return the name if it is valid as a directory name.
 
-    :param what: 'swarm' or 'robot', for the error.
-    :raises ValueError: says what a name may hold.
+    :param what: 'swarm' or 'robot', for the error message.
+    :raises ValueError: the name is invalid; the message lists the allowed characters.
     """
     if not _NAME.fullmatch(name):
         raise ValueError(
@@ -38,11 +38,11 @@ def validate_name(what: str, name: str) -> str:
 
 def default_folder(swarm: str, robot: str, environment: Mapping[str, str] = os.environ) -> Path:
     """
-    Return the folder of a robot below the user's state directory; makes nothing.
+    Return a robot's directory under the user's state directory, without creating it.
 
-    That is $XDG_STATE_HOME, or ~/.local/state where it is unset, empty or relative.
+    The state directory is $XDG_STATE_HOME, or ~/.local/state if that is unset, empty or relative.
 
-    :raises ValueError: a name that cannot be that of a folder.
+    :raises ValueError: a name is not valid as a directory name.
     :raises StorageError: the user has no home directory.
     """
     state = environment.get('XDG_STATE_HOME', '')
@@ -58,19 +58,19 @@ def default_folder(swarm: str, robot: str, environment: Mapping[str, str] = os.e
 
 def robot_folder(base: Path, swarm: str, robot: str) -> Path:
     """
-    Return the folder of a robot below a base folder: `<base>/<swarm>/<robot>`; makes nothing.
+    Return a robot's directory, `<base>/<swarm>/<robot>`, without creating it.
 
-    :raises ValueError: a name that cannot be that of a folder.
+    :raises ValueError: a name is not valid as a directory name.
     """
     return base / validate_name('swarm', swarm) / validate_name('robot', robot)
 
 
 def make_folder(folder: Path) -> None:
     """
-    Make a folder and its parents, durably, readable by the user alone.
+    Durably create a directory and its parents, accessible only to the user.
 
-    :raises StorageFull: no room.
-    :raises StorageError: it cannot be made or written to; says why.
+    :raises StorageFull: the disk is full.
+    :raises StorageError: the directory cannot be created or is not writable.
     """
     missing = []
     level = folder
@@ -94,7 +94,7 @@ def make_folder(folder: Path) -> None:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make the names in a folder durable."""
+    """Sync a directory's entries to disk."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(descriptor)
@@ -103,7 +103,7 @@ def sync_folder(folder: Path) -> None:
 
 
 def unused(path: Path, mark: str) -> Path:
-    """Return the path with a mark and a number behind its name, the first that nothing has."""
+    """Return the path with `mark` and the first unused number appended to its name."""
     number = 1
     while (found := path.with_name(f'{path.name}{mark}{number}')).exists():
         number += 1
@@ -111,7 +111,7 @@ def unused(path: Path, mark: str) -> Path:
 
 
 def storage_error(path: Path, error: OSError, what: str) -> StorageError:
-    """Return the typed error for what the operating system said."""
+    """Return the storage error that corresponds to an OS error."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
         return StorageFull(path, f'{what}: {error.strerror}')
     return StorageError(path, f'{what}: {error.strerror}')
@@ -119,13 +119,13 @@ def storage_error(path: Path, error: OSError, what: str) -> StorageError:
 
 class FolderLock:
     """
-    Holds a folder against other processes for as long as this one lives.
+    An exclusive lock on a directory, held for the lifetime of this process.
 
-    The lock is the kernel's: it goes with the process, however that ends, so a lock file that is
-    left behind means nothing. The file says who holds it.
+    The kernel releases the lock however the process exits, so a leftover lock file is harmless. The
+    file identifies the holder.
 
-    :param name: of the lock file.
-    :raises StorageLocked: another process holds it; names that process and robot.
+    :param name: name of the lock file.
+    :raises StorageLocked: another process holds the lock; the message names that process and robot.
     """
 
     def __init__(self, folder: Path, robot: str, name: str = LOCK_FILE) -> None:
@@ -152,25 +152,25 @@ class FolderLock:
             raise storage_error(self.path, error, 'the lock cannot be written') from error
 
     def release(self) -> None:
-        """Let other processes have the folder. May be called twice."""
+        """Release the lock; safe to call twice."""
         if self._descriptor >= 0:
             os.close(self._descriptor)
             self._descriptor = -1
 
 
 def holder_of(folder: Path) -> int:
-    """Return the process that holds a folder; 0: none does, or it has not said so yet."""
+    """Return the pid that locks a directory; 0 if none does or it is not recorded yet."""
     try:
         with (folder / LOCK_FILE).open('rb') as file:
             process = _note(file.read(4096))[0]
-            # The lock of who is gone is not tried: a robot may be about to take it.
+            # Do not probe the lock of a dead process: a robot may be about to take it.
             if not process or not _lives(process):
                 return 0
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
         return process
     except OSError:
-        # No folder yet, or one of another user, which the robot will say.
+        # The directory is missing or belongs to another user, which the robot will report.
         return 0
     return 0
 
@@ -181,12 +181,12 @@ def _lives(process: int) -> bool:
     except ProcessLookupError:
         return False
     except PermissionError:
-        pass  # of another user
+        pass  # owned by another user
     return True
 
 
 def _note(note: bytes) -> tuple[int, str]:
-    """Return process and robot of who holds a lock; (0, '') where they are not written yet."""
+    """Return the lock holder's pid and robot, or (0, '') if they are not written yet."""
     try:
         found = json.loads(note)
         return int(found['pid']), str(found['robot'])

@@ -1,4 +1,4 @@
-"""How a batch joins what is stored: the one rule that every storage must follow alike."""
+"""The rule, shared by all storages, for joining a batch to the stored log."""
 
 from __future__ import annotations
 
@@ -14,16 +14,17 @@ def require_joined(
     term_at: Callable[[int], int | None],
 ) -> bool:
     """
-    Hold that a batch can be written, and say what its snapshot leaves of the log.
+    Check that a batch can be written, and return whether its snapshot keeps the log.
 
     :param stored_mark: mark of the stored snapshot, if any.
-    :param last_index: end of the stored log; that of the mark (or 0) where the log is empty.
-    :param term_at: term of a stored entry behind the stored mark; None where there is none.
-    :returns: whether the log behind the snapshot's mark stays: it does where the stored log has
-        the mark's entry, of the mark's term. True without a snapshot.
-    :raises InvariantError: a snapshot older than the stored one, or entries with a gap.
+    :param last_index: last index of the stored log; the mark's index (or 0) if the log is empty.
+    :param term_at: returns the term of a stored entry after the stored mark, or None if it is
+        missing.
+    :returns: whether the log after the snapshot's mark is kept, which requires a stored entry with
+        the mark's index and term. True if there is no snapshot.
+    :raises InvariantError: the snapshot is older than the stored one, or the entries leave a gap.
     """
-    # Before the first entry stands one of index and term 0, in every log.
+    # Every log starts with an implicit entry of index 0 and term 0.
     before_index, before_term = (
         (0, 0) if stored_mark is None else (stored_mark.index, stored_mark.term)
     )

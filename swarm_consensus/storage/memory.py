@@ -1,8 +1,8 @@
 """
-A disk in memory for simulation: what was synced outlives a crash, what was not may be lost.
+An in-memory disk for simulation: synced data survives a crash, unsynced data may be lost.
 
-The disk outlives its storages, as a real one outlives processes: crash it, then open a new
-`MemoryStorage` on it. Faults are switched on from outside; nothing here is random.
+The disk outlives its storages, as a real disk outlives processes: crash it, then open a new
+`MemoryStorage` on it. The caller injects faults; nothing here is random.
 """
 
 from __future__ import annotations
@@ -24,17 +24,17 @@ PLACE = Path('memory')
 
 class SimulatedCrash(BaseException):
     """
-    The process dies here; no handler of errors may see it.
+    A simulated process death, which error handlers must not catch.
 
-    Whoever runs the process catches it, and calls `MemoryDisk.crash`.
+    The code that runs the process catches it and calls `MemoryDisk.crash`.
     """
 
 
 class DurabilityPoint(Enum):
-    """Where in a write the process may die."""
+    """A point in a write at which the process may crash."""
 
-    BEFORE_WRITE = 'before_write'  # nothing of it is on the disk
-    MID_WRITE = 'mid_write'  # some of it is: a torn tail, cut at the next opening
+    BEFORE_WRITE = 'before_write'  # nothing is on disk
+    MID_WRITE = 'mid_write'  # partly on disk: a torn tail, truncated at the next open
     AFTER_WRITE = 'after_write'  # all of it is (synced, unless the disk lies); nobody was told
 
 
@@ -62,7 +62,7 @@ _NOTHING = Persist()
 
 @dataclass(slots=True)
 class _Image:
-    """One state of the disk; `rotten` holds the places that no longer read as written."""
+    """One state of the disk; `rotten` holds the corrupted locations."""
 
     incarnation: int = 0
     hard_state: HardState = HardState()
@@ -117,7 +117,7 @@ class _Image:
     def _apply_log(self, write: Persist) -> None:
         if write.hard_state is not None:
             self.hard_state = write.hard_state
-        # The row of the state is written with each batch.
+        # Every batch rewrites the state row.
         self.rotten.discard(_STATE)
         if write.snapshot is not None:
             stays = require_joined(write, self.mark, self.last_index, self.term_at)
@@ -140,7 +140,7 @@ class _Image:
             self.rotten.difference_update(places)
 
     def _forget_entries(self, first: int, last: int) -> None:
-        # Mostly nothing rots; then the names of ten thousand entries are not made at each snapshot.
+        # Usually nothing is corrupted, so avoid building ten thousand entry names per snapshot.
         if self.rotten:
             self.rotten.difference_update(map(_entry, range(first, last + 1)))
 
@@ -164,25 +164,25 @@ def _record(key: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class DiskCopy:
-    """What a `MemoryDisk` held at a time."""
+    """A point-in-time copy of a `MemoryDisk`."""
 
     image: _Image
 
 
 class MemoryDisk:
     """
-    What a crash leaves and what it may take.
+    A simulated disk that tracks which writes survive a crash.
 
-    Public switches:
+    Fault injection attributes:
 
-    - `full` refuses every write for want of room.
-    - `lies` lets a write return though it is not synced, as a disk with a volatile cache does, so
-      that a crash loses it.
-    - `crash_at(point, persist)` is asked at each point of each write (`persist` is None where it
-      is of records alone, the number of a boot, or a recovery); True raises SimulatedCrash there.
-    - `damaged` names a place of damage that every `load` finds, '' for none; see also `rot_*`.
+    - `full` rejects every write for lack of space.
+    - `lies` lets writes return unsynced, like a disk with a volatile cache, so that a crash loses
+      them.
+    - `crash_at(point, persist)` is called at each point of each write; returning True raises
+      SimulatedCrash. `persist` is None for writes of only records, a boot number or a recovery.
+    - `damaged` names a damaged location that every `load` reports, '' for none; see also `rot_*`.
 
-    `syncs`, `cuts` (torn tails) and `replaced` (recoveries, and copies that were put back) count.
+    The counters are `syncs`, `cuts` (torn tails) and `replaced` (recoveries and restored copies).
     """
 
     def __init__(self) -> None:
@@ -206,7 +206,7 @@ class MemoryDisk:
 
     @property
     def stored(self) -> tuple[int, int]:
-        """Return the first and last index of the log on the disk; empty where last < first."""
+        """Return the first and last index of the stored log; last < first if it is empty."""
         return self._current.first_index, self._current.last_index
 
     @property
@@ -223,12 +223,12 @@ class MemoryDisk:
 
     def crash(self, keep: int = 0, *, torn: bool = False) -> None:
         """
-        Take the process down; the storage that was open can no longer be used.
+        Crash the process; the open storage becomes unusable.
 
-        :param keep: how many of the unsynced writes survive, oldest first: a disk may have got
-            around to some of them.
-        :param torn: of the write behind those, some survives. The next opening finds the torn
-            tail and cuts it whole: a batch is there or it is not.
+        :param keep: number of unsynced writes that survive, oldest first, as the disk may have
+            flushed some.
+        :param torn: whether the next write survives in part. The next open discards that torn tail
+            entirely, since batches are atomic.
         """
         self._torn = self._torn or (torn and keep < len(self._unsynced))
         for write in self._unsynced[:keep]:
@@ -238,12 +238,12 @@ class MemoryDisk:
         self._owner = None
 
     def copy(self) -> DiskCopy:
-        """Return what is durable now, as a backup or an image of the card would have it."""
+        """Return a copy of the durable state, like a backup or a disk image."""
         return DiskCopy(self._durable.copy())
 
     def put_back(self, copy: DiskCopy) -> None:
         """
-        Let the disk be again what it was when a copy was made; its robot must be down.
+        Restore the disk from a copy; its robot must be down.
 
         :raises StorageError: a storage is open on it.
         """
@@ -256,7 +256,7 @@ class MemoryDisk:
 
     def rot_entry(self, index: int) -> None:
         """
-        Let a stored entry rot: `load` raises StorageDamaged until it is overwritten or compacted.
+        Corrupt an entry: `load` raises StorageDamaged until it is overwritten or compacted.
 
         :raises ValueError: there is no such entry on the disk (see `stored`).
         """
@@ -267,9 +267,9 @@ class MemoryDisk:
 
     def rot_snapshot(self) -> None:
         """
-        Let the stored snapshot rot: `load` raises StorageDamaged until it is replaced.
+        Corrupt the snapshot: `load` raises StorageDamaged until it is replaced.
 
-        :raises ValueError: there is none.
+        :raises ValueError: there is no snapshot.
         """
         if self._current.snapshot is None:
             raise ValueError('there is no snapshot on the disk')
@@ -277,41 +277,41 @@ class MemoryDisk:
 
     def rot_record(self, key: str) -> None:
         """
-        Let a stored record rot: `load` raises StorageDamaged until it is overwritten or removed.
+        Corrupt a record: `load` raises StorageDamaged until it is overwritten or removed.
 
-        :raises ValueError: there is none of that key (see `record_keys`).
+        :raises ValueError: there is no record with that key (see `record_keys`).
         """
         if key not in self._current.records:
             raise ValueError(f'there is no record {key!r} on the disk')
         self._rot(_record(key))
 
     def rot_state(self) -> None:
-        """Let term and vote rot: `load` raises StorageDamaged until the next write."""
+        """Corrupt term and vote: `load` raises StorageDamaged until the next write."""
         self._rot(_STATE)
 
     def _rot(self, place: str) -> None:
         for image in (self._durable, self._current):
             image.rotten.add(place)
 
-    # -- a place of a robot's storage (recovery.py) -----------------------------------------------
+    # -- the `Place` protocol (recovery.py) --------------------------------------------------------
 
     def open(self) -> MemoryStorage:
         """
         Open a storage on this disk.
 
-        :raises StorageError: another one is open on it.
+        :raises StorageError: another storage is open on the disk.
         """
         return MemoryStorage(self)
 
     def salvage(self) -> int:
-        """Return the number of the last boot, as far as it can still be read."""
+        """Return the last boot number that is still readable."""
         return self._current.incarnation
 
     def replace(self, incarnation: int, lost: str) -> str:
         """
-        Begin anew with a robot that lost its log, all or nothing; synced even where the disk lies.
+        Atomically reset the disk for a robot that lost its log; synced even if the disk lies.
 
-        :returns: where the damaged state is now, for people.
+        :returns: human-readable location of the damaged state.
         :raises StorageFull: the disk is full; nothing changed.
         """
         self._commit(_Fresh(incarnation, lost))
@@ -324,9 +324,9 @@ class MemoryDisk:
 
     def attach(self, storage: MemoryStorage) -> None:
         """
-        Give the disk to a storage, and cut a torn tail.
+        Attach a storage to the disk and truncate any torn tail.
 
-        :raises StorageError: another one is open on it.
+        :raises StorageError: another storage is open on the disk.
         """
         if self._owner is not None:
             raise StorageError(PLACE, 'another storage is open on this disk')
@@ -336,9 +336,9 @@ class MemoryDisk:
 
     def detach(self, storage: MemoryStorage, committed: int) -> None:
         """
-        Take the disk back, if the storage still has it.
+        Detach a storage if it still owns the disk.
 
-        :param committed: what it was told is committed.
+        :param committed: the commit index last reported to the storage.
         """
         if self._owner is storage:
             self._owner = None
@@ -358,10 +358,10 @@ class MemoryDisk:
 
     def commit(self, write: _Batch | _Boot) -> None:
         """
-        Take a write, and sync it unless the disk lies.
+        Apply a write, and sync it unless the disk lies.
 
         :raises StorageFull: the disk is full; nothing changed.
-        :raises SimulatedCrash: `crash_at` said so.
+        :raises SimulatedCrash: `crash_at` returned True.
         """
         self._commit(write)
 
@@ -390,7 +390,7 @@ class MemoryStorage:
     """
     A `Storage` on a `MemoryDisk`.
 
-    :param disk: one that may have been written before; None: a new one.
+    :param disk: an existing disk; None creates a new one.
     """
 
     def __init__(self, disk: MemoryDisk | None = None) -> None:
@@ -404,13 +404,13 @@ class MemoryStorage:
         return self._disk.current(self).incarnation
 
     def boot(self, now_ms: int) -> int:
-        """Begin a boot; see the port."""
+        """Start a boot; see the port."""
         incarnation = max(self.last_boot + 1, now_ms)
         self._disk.commit(_Boot(incarnation))
         return incarnation
 
     def load(self) -> Recovered:
-        """Return what is durable; see the port."""
+        """Return the durable state; see the port."""
         image = self._disk.current(self)
         for place in (self._disk.damaged, *sorted(image.rotten)):
             if place:
@@ -427,7 +427,7 @@ class MemoryStorage:
         )
 
     def write_records(self, records: Sequence[Record]) -> None:
-        """Write and remove records alone; see the port."""
+        """Write and remove records only; see the port."""
         self.write(_NOTHING, records)
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
@@ -436,13 +436,13 @@ class MemoryStorage:
         if persist == _NOTHING and not records:
             return
         for record in records:
-            # As where it is stored as text: what is none of it must fail here, too.
+            # Reject keys that are not valid text, as the on-disk storage does.
             record.key.encode()
         require_joined(persist, image.mark, image.last_index, image.term_at)
         self._disk.commit(_Batch(persist, tuple(records), self._committed))
 
     def note_committed(self, index: int) -> None:
-        """Note what is committed; see the port."""
+        """Record the commit index; see the port."""
         self._committed = index
 
     def close(self) -> None:

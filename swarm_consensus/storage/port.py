@@ -1,4 +1,4 @@
-"""The port that the runtime writes to, and what it gets back after a reboot."""
+"""The storage port of the runtime, and the state it restores after a reboot."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from swarm_consensus.protocols.values import value
 @value
 class Recovered:
     """
-    Everything that was durable when the robot went down.
+    The state that was durable when the robot went down.
 
     :param incarnation: number of the last boot; 0 before the first.
     :param hard_state: term and vote.
     :param entries: the log after the snapshot, without gaps.
-    :param snapshot: the snapshot under the log, if any.
-    :param records: what was said in agreements, sorted by key.
-    :param records_lost: records were lost; so it stays until RECORDS_LOST_KEY is removed
+    :param snapshot: the snapshot that precedes the log, if any.
+    :param records: agreement records, sorted by key.
+    :param records_lost: whether records were lost; stays set until RECORDS_LOST_KEY is removed
         (protocols/agreement/records.py).
-    :param committed: see `Storage.note_committed`; 0: nothing is known.
+    :param committed: see `Storage.note_committed`; 0 if unknown.
     """
 
     incarnation: int = 0
@@ -35,7 +35,7 @@ class Recovered:
 
     @property
     def restored(self) -> Restored:
-        """Return it in the form in which Raft takes it."""
+        """Return the state in the form that Raft expects."""
         return Restored(self.hard_state, self.entries, self.snapshot, committed=self.committed)
 
 
@@ -43,8 +43,8 @@ class Storage(Protocol):
     """
     Durable vote, log and records of one robot.
 
-    One caller at a time, always from the same thread. A call that raises StorageFull changed
-    nothing and may be repeated; after any other StorageError only `close` is left.
+    Use it from a single thread. A call that raises StorageFull changed nothing and may be retried;
+    after any other StorageError only `close` may be called.
     """
 
     @property
@@ -53,41 +53,41 @@ class Storage(Protocol):
 
     def boot(self, now_ms: int) -> int:
         """
-        Begin a boot.
+        Start a boot.
 
-        :param now_ms: milliseconds of the wall clock since 1970. It may be wrong: it only keeps
-            the number growing where the folder was lost with the old disk.
-        :returns: incarnation of this boot, larger than all before it and durable already.
-        :raises StorageFull: no room.
+        :param now_ms: wall-clock time in milliseconds since 1970. It may be wrong: it only keeps
+            the number increasing if the directory was lost with the old disk.
+        :returns: the incarnation of this boot, already durable and larger than all earlier ones.
+        :raises StorageFull: the disk is full.
         """
 
     def load(self) -> Recovered:
         """
-        Return what is durable.
+        Return the durable state.
 
-        :raises StorageDamaged: what is read is not what was written.
+        :raises StorageDamaged: the stored data is corrupt.
         """
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """
-        Make a batch durable, all or nothing, with one sync; durable when this returns.
+        Write a batch atomically with one sync; it is durable when this returns.
 
-        :param records: to write or remove with it; of several of one key the last counts.
-        :raises StorageFull: no room; nothing changed.
-        :raises InvariantError: the entries leave a gap behind the stored log.
-        :raises ValueError: a key that UTF-8 cannot hold; nothing changed.
+        :param records: records to write or remove in the same batch; the last one for a key wins.
+        :raises StorageFull: the disk is full; nothing changed.
+        :raises InvariantError: the entries leave a gap after the stored log.
+        :raises ValueError: a key cannot be encoded as UTF-8; nothing changed.
         """
 
     def write_records(self, records: Sequence[Record]) -> None:
         """
-        Write and remove records alone, as `write` does; nothing where there are none.
+        Write and remove records only, like `write`; do nothing if the list is empty.
 
-        :raises StorageFull: no room; nothing changed.
-        :raises ValueError: a key that UTF-8 cannot hold; nothing changed.
+        :raises StorageFull: the disk is full; nothing changed.
+        :raises ValueError: a key cannot be encoded as UTF-8; nothing changed.
         """
 
     def note_committed(self, index: int) -> None:
-        """Note that the log is committed up to an entry; durable with a later write or `close`."""
+        """Record the commit index; it becomes durable with a later write or `close`."""
 
     def close(self) -> None:
-        """Release the folder; nothing else may be called afterwards. May be called twice."""
+        """Release the directory; no other calls may follow. Safe to call twice."""

@@ -1,13 +1,13 @@
 """
-Where the records stand in their table, and the checksums that hold it together.
+Slot allocation and checksums of the record table.
 
-A record has a slot, the number of its row, for as long as it lives; a new one takes a slot that is
-free. Rows are overwritten where they stand, and records that came together lie on the same pages.
-Measured with the sync left out, batches among 300 records of 500 bytes: 8 records take 42 us this
-way and 88 us in a table by key (WITHOUT ROWID), 32 records 137 us and 218 us.
+A record keeps its slot, the row number, for its lifetime; a new record takes a free slot. Rows are
+overwritten in place, and records written together share pages. Measured without the sync, on 300
+records of 500 bytes: a batch of 8 takes 42 us, against 88 us in a keyed table (WITHOUT ROWID); a
+batch of 32 takes 137 us against 218 us.
 
-Each row carries a checksum over its slot and content. One more over all these, in the order of the
-slots, stands in the row of `state`: so a row that is missing, or whole but old, is found.
+Each row has a checksum over its slot and content. The `state` row stores a checksum over all of
+these in slot order, which detects missing or stale rows.
 """
 
 from __future__ import annotations
@@ -27,7 +27,8 @@ _CHECKSUM = struct.Struct('<I')
 
 def record_checksum(slot: int, key: str, data: bytes) -> int:
     """Return the checksum of a row, 32 bits."""
-    # With the slot, though its place tells it too: a rotten one must not say how long a table is.
+    # Include the slot, although its position implies it, so that a corrupt slot cannot determine
+    # the table size.
     name = key.encode()
     return zlib.crc32(data, zlib.crc32(name, zlib.crc32(_HEAD.pack(slot, len(name), len(data)))))
 
@@ -35,15 +36,15 @@ def record_checksum(slot: int, key: str, data: bytes) -> int:
 @value
 class RecordChange:
     """
-    What a batch does to the table; nothing has happened yet.
+    The planned changes of a batch to the record table.
 
-    :param rows: to put in, each in the place of what has its slot.
-    :param emptied: slots whose rows go, as parameters of a statement.
-    :param checksum: of the table after it.
-    :param added: slots of the keys that are new.
-    :param removed: keys that go.
-    :param free: slots that are free after it.
-    :param checksums: of the rows after it.
+    :param rows: rows to insert, each replacing the row in its slot.
+    :param emptied: slots to delete, as statement parameters.
+    :param checksum: table checksum after the change.
+    :param added: slots of the new keys.
+    :param removed: keys to remove.
+    :param free: free slots after the change.
+    :param checksums: row checksums after the change.
     """
 
     rows: list[tuple[int, str, bytes, int]]
@@ -61,20 +62,20 @@ class RecordRows:
 
     _slots: dict[str, int] = field(default_factory=dict)
     _free: list[int] = field(default_factory=list)
-    # Of the rows by slot, 4 bytes each, 0 where a slot is free.
+    # Row checksums by slot, 4 bytes each; 0 for a free slot.
     _checksums: bytearray = field(default_factory=bytearray)
 
     def plan(self, records: Iterable[Record]) -> RecordChange:
         """
-        Return what a batch does; of several records of one key the last counts.
+        Return the changes for a batch; the last record for a key wins.
 
-        :raises UnicodeEncodeError: a key that is no text (half of a surrogate pair).
+        :raises UnicodeEncodeError: a key is not valid text (contains a lone surrogate).
         """
         batch = {record.key: record.data for record in records}
-        # All must be text, those to remove as well.
+        # All keys must be valid text, including those to remove.
         ''.join(batch).encode()
         slots, checksums, free = self._slots, bytearray(self._checksums), self._free.copy()
-        # Emptied slots first: a new record in the place of a removed one touches one page.
+        # Reuse emptied slots first: replacing a removed record touches only one page.
         removed = [key for key, data in batch.items() if data is None and key in slots]
         kept = len(free)
         for key in removed:
@@ -101,7 +102,7 @@ class RecordRows:
         return RecordChange(rows, emptied, whole, added, removed, free, checksums)
 
     def carry_out(self, change: RecordChange) -> None:
-        """Take over a change of these rows that has become durable."""
+        """Apply a change after it has become durable."""
         for key in change.removed:
             del self._slots[key]
         self._slots.update(change.added)
@@ -110,11 +111,11 @@ class RecordRows:
 
 def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[Record]]:
     """
-    Return where the records stand, and all of them, sorted by key.
+    Return the slot table and all records, sorted by key.
 
     :param rows: all rows of the table, with `id`.
-    :param checksum: of the table, from the row of `state`.
-    :raises RowError: they are not as they were written; names the key where it can be read.
+    :param checksum: table checksum from the `state` row.
+    :raises RowError: the rows are corrupt; the message names the key if it is readable.
     """
     records, slots, checksums = [], {}, {}
     for slot, key, data, stored in rows:
@@ -139,5 +140,5 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
 
 
 def _table_checksum(count: int, checksums: bytearray) -> int:
-    # Free slots at the end are not known any more after a reboot.
+    # Ignore trailing free slots, which are unknown after a reboot.
     return zlib.crc32(checksums.rstrip(b'\0'), count)

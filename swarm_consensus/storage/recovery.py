@@ -1,11 +1,11 @@
 """
-How a robot begins from its storage: as it left it, or, where that is damaged, without its log.
+Opening a robot's storage at boot, with recovery from a damaged log.
 
-A robot whose log is damaged has lost promises: a vote, or entries that it acknowledged. It must
-not vote or count for a commit again before the swarm has made it a learner (`HardState.lost`).
-What is damaged is moved aside and never deleted, and what takes its place says durably, from its
-first moment, that this robot is lost; a crash at any point leaves the one or the other. Its records
-go with its log, and what takes their place says that as well.
+A robot with a damaged log may have lost a vote or entries that it acknowledged. It must not vote or
+count towards a commit until the swarm has made it a learner (`HardState.lost`). Damaged files are
+moved aside, never deleted, and their replacement durably marks the robot as lost from the start; a
+crash at any point leaves one or the other. The records are discarded with the log, and the
+replacement marks that too.
 """
 
 from __future__ import annotations
@@ -32,44 +32,44 @@ _LOST = (
 
 
 class OnDamage(Enum):
-    """What to do where the storage is damaged."""
+    """The policy for a damaged storage."""
 
-    REFUSE = 'refuse'  # raise StorageDamaged; people decide
-    REJOIN = 'rejoin'  # move it aside, and come back as a robot that lost its log
+    REFUSE = 'refuse'  # raise StorageDamaged and let the operator decide
+    REJOIN = 'rejoin'  # move it aside and rejoin as a robot that lost its log
 
 
 class Place(Protocol):
-    """Where the storage of one robot is: `SqlitePlace`, or a `MemoryDisk` itself."""
+    """The location of one robot's storage: a `SqlitePlace` or a `MemoryDisk`."""
 
     def open(self) -> Storage:
         """
-        Open it.
+        Open the storage.
 
         :raises StorageError: see the implementation.
         """
 
     def salvage(self) -> int:
-        """Return the number of the last boot as far as damage lets it be read; 0 where not."""
+        """Return the last boot number that is readable despite damage, or 0."""
 
     def replace(self, incarnation: int, lost: str) -> str:
         """
-        Put what is there aside, and an empty storage of a lost robot in its place.
+        Move the storage aside and replace it with an empty one marked as lost.
 
-        All or nothing, and durable when this returns. Nothing may be open on the place.
+        This is atomic, and durable on return. The storage must not be open.
 
         :param incarnation: number of the boot that found the damage; the new storage holds it.
-        :param lost: token of the loss, for HardState.lost.
-        :returns: for people: where the damaged files are and how much room such files take.
-        :raises StorageError: what it cannot do; what was there is still there.
+        :param lost: loss token for HardState.lost.
+        :returns: human-readable location and total size of the damaged files.
+        :raises StorageError: the replacement failed; the old files are preserved.
         """
 
 
 @value
 class SqlitePlace:
     """
-    The folder of a robot's `SqliteStorage`.
+    The directory of a robot's `SqliteStorage`.
 
-    :param folder: made where it is missing.
+    :param folder: the directory; created if missing.
     """
 
     folder: Path
@@ -77,15 +77,15 @@ class SqlitePlace:
     robot: str
 
     def open(self) -> SqliteStorage:
-        """Open it; see SqliteStorage for the errors."""
+        """Open the storage; see SqliteStorage for the errors."""
         return SqliteStorage(self.folder, swarm=self.swarm, robot=self.robot)
 
     def salvage(self) -> int:
-        """Return the number of the last boot as far as damage lets it be read; 0 where not."""
+        """Return the last boot number that is readable despite damage, or 0."""
         return salvage_incarnation(self.folder)
 
     def replace(self, incarnation: int, lost: str) -> str:
-        """Put what is there into `damaged-<incarnation>`; see the port."""
+        """Move the current files into `damaged-<incarnation>`; see the port."""
         aside = replace_damaged(
             self.folder, swarm=self.swarm, robot=self.robot, incarnation=incarnation, lost=lost
         )
@@ -97,13 +97,13 @@ class Opened:
     """
     A storage that is ready for a runtime, which closes it.
 
-    :param storage: open.
+    :param storage: the open storage.
     :param incarnation: number of this boot.
-    :param restored: for Raft.
-    :param notice: for people, where the log was lost now or before; '' where it was not.
-    :param records: what was said in agreements, sorted by key.
-    :param records_lost: records were lost, now or before; see `Recovered`.
-    :param before: number of the boot before this one, by the storage; 0: there was none.
+    :param restored: the state to restore Raft from.
+    :param notice: message for the operator if the log was lost, now or earlier; otherwise ''.
+    :param records: agreement records, sorted by key.
+    :param records_lost: whether records were lost, now or earlier; see `Recovered`.
+    :param before: number of the previous boot according to the storage; 0 if there was none.
     """
 
     storage: Storage
@@ -124,13 +124,13 @@ def open_recovering(
     forgot: str = '',
 ) -> Opened:
     """
-    Open a robot's storage and begin a boot.
+    Open a robot's storage and start a boot.
 
-    :param robot: its name, for the token of a loss.
-    :param now_ms: milliseconds of the wall clock since 1970; see `Storage.boot`.
-    :param forgot: how it was found that the storage is an older copy of itself, which is as good as
-        damage; '': nobody knows that it is.
-    :raises StorageDamaged: where it is damaged and `on_damage` is REFUSE.
+    :param robot: robot name, used in the loss token.
+    :param now_ms: wall-clock time in milliseconds since 1970; see `Storage.boot`.
+    :param forgot: evidence that the storage was rolled back to an older copy, which counts as
+        damage; '' if there is none.
+    :raises StorageDamaged: the storage is damaged and `on_damage` is REFUSE.
     :raises StorageError: it cannot be opened for another reason.
     """
     if forgot:

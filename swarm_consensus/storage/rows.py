@@ -1,10 +1,9 @@
 """
 The tables of the database and the checksums of their rows.
 
-Each single row carries a checksum over itself. The row of `state` also says what belongs with it:
-where the log begins and ends, its chain of checksums at both ends (chain.py), and the checksums of
-the snapshot and of all records (record_rows.py); so a row that is whole but old, where the disk
-lost a write, does not fit.
+Each row has its own checksum. The `state` row also stores the log's bounds, its checksum chain at
+both ends (chain.py), and the checksums of the snapshot and of all records (record_rows.py). This
+detects a row that is intact but stale because the disk lost a write.
 """
 
 from __future__ import annotations
@@ -45,7 +44,7 @@ CREATE TABLE record (
   slot INTEGER PRIMARY KEY, key TEXT NOT NULL, data BLOB NOT NULL, checksum INTEGER NOT NULL
 );
 """
-# Beside the schema: a release that does not know this table leaves it as it is.
+# Not part of the schema: releases that do not know this table ignore it.
 COMMITTED_TABLE = """
 CREATE TABLE IF NOT EXISTS committed (
   id INTEGER PRIMARY KEY CHECK (id = 0), idx INTEGER NOT NULL, term INTEGER NOT NULL,
@@ -62,7 +61,7 @@ Row = tuple[object, ...]
 
 
 class RowError(Exception):
-    """A row is not as it was written; the text says what is wrong."""
+    """A row is corrupt; the message describes the problem."""
 
 
 @value
@@ -70,13 +69,13 @@ class State:
     """
     The row of `state`.
 
-    :param hard_state: term, vote and loss.
+    :param hard_state: term, vote and loss token.
     :param mark_index: last entry that the snapshot covers; 0 without one.
-    :param mark_chain: checksum at that entry, from which the stored log goes on.
-    :param last_index: last entry of the stored log; mark_index where it is empty.
+    :param mark_chain: checksum at that entry, from which the stored log continues.
+    :param last_index: last index of the stored log; mark_index if it is empty.
     :param chain: checksum at the last entry.
     :param snapshot: checksum of the stored snapshot; 0 without one.
-    :param records: checksum of the table of records; 0 where it is empty.
+    :param records: checksum of the record table; 0 if it is empty.
     """
 
     hard_state: HardState = HardState()
@@ -88,7 +87,7 @@ class State:
     records: int = 0
 
     def row(self) -> Row:
-        """Return it as the columns behind `id`, the checksum last."""
+        """Return the columns after `id`, with the checksum last."""
         vote, lost = self.hard_state.vote.encode(), self.hard_state.lost.encode()
         numbers = (self.mark_index, self.mark_chain, self.last_index, self.chain, self.snapshot,
                    self.records)  # fmt: skip
@@ -103,7 +102,7 @@ def read_state(rows: Sequence[Row]) -> State:
     Return the state.
 
     :param rows: all rows of the table, without `id`.
-    :raises RowError: they are not as they were written.
+    :raises RowError: the rows are corrupt.
     """
     (row,) = _only(rows)
     term, vote, lost, *numbers, _ = row
@@ -118,7 +117,7 @@ def read_state(rows: Sequence[Row]) -> State:
 
 
 def boot_row(incarnation: int) -> tuple[int, int]:
-    """Return the columns of `boot` behind `id`."""
+    """Return the columns of `boot` after `id`."""
     return incarnation, zlib.crc32(b'boot' + incarnation.to_bytes(8, 'little', signed=True))
 
 
@@ -126,7 +125,7 @@ def read_boot(rows: Sequence[Row]) -> int:
     """
     Return the number of the last boot.
 
-    :raises RowError: the row is not as it was written.
+    :raises RowError: the row is corrupt.
     """
     (row,) = _only(rows)
     incarnation = row[0]
@@ -136,7 +135,7 @@ def read_boot(rows: Sequence[Row]) -> int:
 
 
 def committed_row(index: int, term: int) -> tuple[int, int, int]:
-    """Return the columns of `committed` behind `id`."""
+    """Return the columns of `committed` after `id`."""
     return index, term, zlib.crc32(b'committed' + _COMMITTED.pack(index, term))
 
 
@@ -150,7 +149,7 @@ def read_identity(rows: Sequence[Row]) -> tuple[str, str, int]:
     """
     Return swarm, robot and version.
 
-    :raises RowError: the row is not as it was written.
+    :raises RowError: the row is corrupt.
     """
     (row,) = _only(rows)
     swarm, robot, version, _ = row
@@ -166,7 +165,7 @@ def read_identity(rows: Sequence[Row]) -> tuple[str, str, int]:
 
 
 def snapshot_row(snapshot: Snapshot) -> Row:
-    """Return the columns of `snapshot` behind `id`, the checksum last."""
+    """Return the columns of `snapshot` after `id`, with the checksum last."""
     mark = snapshot.mark
     members = {key: list(getattr(mark.membership, key)) for key in _KEYS}
     membership = json.dumps(members, ensure_ascii=False, separators=(',', ':'))
@@ -179,7 +178,7 @@ def read_snapshot(rows: Sequence[Row], state: State) -> Snapshot | None:
     """
     Return the snapshot that belongs to a state.
 
-    :raises RowError: it is not as it was written, missing, or not the one that the state names.
+    :raises RowError: the snapshot is corrupt, missing, or does not match the state.
     """
     if not rows and not state.mark_index:
         return None

@@ -1,10 +1,10 @@
 """
-Moves a damaged storage aside within its folder, and puts an empty one of a lost robot there.
+Moves a damaged storage aside within its directory and replaces it with an empty one marked as lost.
 
-The order of the steps is what makes it all or nothing. The new database is made whole under the
-name `log.sqlite.lost-<boot>`, which decides: before it is there nothing has changed, and once it
-is there every opening finishes what is left to do (`finish_replacing`): the damaged files go into
-`damaged-<boot>/`, then the new one takes its name. Nothing is ever deleted.
+The order of the steps makes this atomic. The new database is first completed as
+`log.sqlite.lost-<boot>`, which is the commit point: before it exists nothing has changed, and
+afterwards every open completes the remaining steps (`finish_replacing`). The damaged files move to
+`damaged-<boot>/`, then the new database is renamed. Nothing is ever deleted.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ _DAMAGED = 'damaged-'
 
 def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str) -> Path:
     """
-    Put an empty database of a lost robot in the place of what is there.
+    Replace the database with an empty one marked as lost.
 
-    :param incarnation: number of the boot, above that of every earlier recovery.
-    :returns: the folder with the damaged files.
-    :raises StorageLocked: another process uses the folder.
-    :raises StorageError: what it cannot do; the damaged files are where they were.
+    :param incarnation: boot number, higher than that of any earlier recovery.
+    :returns: the directory with the damaged files.
+    :raises StorageLocked: another process is using the directory.
+    :raises StorageError: the replacement failed; the damaged files were not moved.
     """
     make_folder(folder)
     lock = FolderLock(folder, robot)
@@ -54,9 +54,9 @@ def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, l
 
 def finish_replacing(folder: Path) -> None:
     """
-    Go on with a recovery that a crash interrupted; nothing where there was none.
+    Finish a recovery that a crash interrupted, if there is one.
 
-    Only with the folder locked.
+    The directory must be locked.
 
     :raises OSError: a file cannot be moved.
     """
@@ -67,7 +67,8 @@ def finish_replacing(folder: Path) -> None:
             if (folder / name).exists():
                 (folder / name).rename(aside / name)
         sync_folder(aside)
-        # Durable before the new one has the name: the old write-ahead log must not meet it.
+        # Sync before the rename: the old write-ahead log must never be paired with the new
+        # database.
         sync_folder(folder)
         fresh.rename(folder / DATABASE_FILE)
         sync_folder(folder)
@@ -75,10 +76,10 @@ def finish_replacing(folder: Path) -> None:
 
 def salvage_incarnation(folder: Path) -> int:
     """
-    Return the highest number of a boot that can still be read in a folder; 0 where none can.
+    Return the highest boot number that is still readable in a directory, or 0.
 
-    From the damaged database with as much of its write-ahead log as is intact, where the row of
-    the boot has the right checksum, and from the names of earlier recoveries.
+    The sources are the names of earlier recoveries and the damaged database with the intact part of
+    its write-ahead log, if the boot row's checksum is valid.
     """
     found = [number for prefix in (_LOST, _DAMAGED) for number, _ in _numbered(folder, prefix)]
     connection = sqlite3.connect(':memory:')
@@ -87,7 +88,7 @@ def salvage_incarnation(folder: Path) -> int:
         rows = connection.execute('SELECT incarnation, checksum FROM boot').fetchall()
         found.append(read_boot(rows))
     except (OSError, sqlite3.Error, RowError, ValueError):
-        # It is damaged: that this cannot be read is no news. Time takes the number's place.
+        # Expected for a damaged database; the caller falls back to the wall-clock time.
         pass
     finally:
         connection.close()
@@ -95,7 +96,7 @@ def salvage_incarnation(folder: Path) -> int:
 
 
 def describe_damaged(folder: Path) -> str:
-    """Return how many damaged copies a folder keeps, and how much room they take."""
+    """Return a description of the number and size of the damaged copies in a directory."""
     kept = [path for _, path in _numbered(folder, _DAMAGED)]
     used = sum(file.stat().st_size for path in kept for file in path.iterdir())
     return f'{len(kept)} such in all, {used / 1e6:.1f} MB; delete them when they are of no more use'

@@ -1,20 +1,20 @@
 """
 Vote, log, snapshot and records of one robot in SQLite.
 
-It keeps a write-ahead log, with a transaction and a sync a batch.
+It uses a write-ahead log, with one transaction and one sync per batch.
 
-Measured against a preallocated file of our own with fdatasync, on ext4, one entry of 100 bytes a
-write: SQLite p50 0.14 ms, own file 0.11 ms. The difference does not pay for a format of our own.
-What does pay is to fill the log file of SQLite with zeros before it is used: a sync of a file that
-grows waits for the journal of the file system, up to 4 ms where other programs write too.
+On ext4, with one 100-byte entry per write, SQLite has a p50 of 0.14 ms, against 0.11 ms for a
+preallocated custom file with fdatasync. That does not justify a custom format. Zero-filling
+SQLite's log file in advance does help: syncing a growing file waits for the file system journal, up
+to 4 ms if other programs are writing.
 
-A snapshot takes the place of the one before it in the same transaction. The entries that it covers
-are no part of the log any more, but their rows go a few at a time with the writes that follow, so
-that no write waits for all of them. The file does not shrink: its free pages are used again, which
-costs nothing, while handing them back moves others around.
+A snapshot replaces the previous one in a single transaction. The entries it covers leave the log
+immediately, but their rows are deleted a few at a time by later writes, so that no write stalls.
+The file does not shrink: reusing free pages costs nothing, while releasing them would move other
+pages.
 
-All checks of what is read are ours: rows carry checksums (rows.py) and the log a chain of them
-(chain.py), and wal.py judges what SQLite would pass over.
+This package verifies everything it reads: rows have checksums (rows.py), the log has a checksum
+chain (chain.py), and wal.py detects damage that SQLite would ignore.
 """
 
 from __future__ import annotations
@@ -66,31 +66,31 @@ from swarm_consensus.storage.rows import (
 from swarm_consensus.storage.set_aside import finish_replacing
 from swarm_consensus.storage.wal import check_wal
 
-# Rows below the snapshot that a write removes, and as many more for each entry that it adds: fewer
-# than a page's worth of work, and more than a log can grow by meanwhile.
+# Rows covered by the snapshot that each write deletes, plus more per added entry: less than a page
+# of work, but faster than the log can grow.
 SWEEP_ROWS = 64
-# Writes after which what is committed is written as well: it is a page more for each sync.
+# Persist the commit index only once per this many writes, since it adds a page to the sync.
 COMMITTED_WRITES = 16
 _NOTHING = Persist()
 
 
 class SqliteStorage:
     """
-    A `Storage` in a folder, held by this process until `close`.
+    A `Storage` in a directory, locked by this process until `close`.
 
-    :param folder: made where it is missing.
-    :raises StorageLocked: another process uses the folder.
+    :param folder: the directory; created if missing.
+    :raises StorageLocked: another process is using the directory.
     :raises StorageForeign: it belongs to another robot, swarm or program.
     :raises StorageVersionError: another version of this package wrote it.
     :raises StorageDamaged: its files are damaged.
-    :raises StorageFull: no room to begin.
+    :raises StorageFull: the disk is full.
     """
 
     def __init__(self, folder: Path, *, swarm: str, robot: str) -> None:
         self._path = folder / DATABASE_FILE
         self._connection: sqlite3.Connection | None = None
         self._failed = ''
-        # What is committed, as it was told and as it stands on the disk; writes since.
+        # The reported commit index, the persisted one, and the writes since it was persisted.
         self._committed = self._committed_kept = self._committed_age = 0
         make_folder(folder)
         self._lock = FolderLock(folder, robot)
@@ -121,7 +121,7 @@ class SqliteStorage:
             return self._read_boot()
 
     def boot(self, now_ms: int) -> int:
-        """Begin a boot; see the port."""
+        """Start a boot; see the port."""
         with self._transaction() as connection:
             incarnation = max(self._read_boot() + 1, now_ms)
             connection.execute(
@@ -131,7 +131,7 @@ class SqliteStorage:
         return incarnation
 
     def load(self) -> Recovered:
-        """Return what is durable; see the port."""
+        """Return the durable state; see the port."""
         self._alive()
         with self._typed_errors():
             with self._damage_in('the snapshot'):
@@ -149,11 +149,11 @@ class SqliteStorage:
             )
 
     def note_committed(self, index: int) -> None:
-        """Note what is committed; see the port."""
+        """Record the commit index; see the port."""
         self._committed = index
 
     def write_records(self, records: Sequence[Record]) -> None:
-        """Write and remove records alone; see the port."""
+        """Write and remove records only; see the port."""
         self.write(_NOTHING, records)
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
@@ -189,12 +189,12 @@ class SqliteStorage:
             self._records.carry_out(change)
 
     def close(self) -> None:
-        """Release the folder; see the port."""
+        """Release the directory; see the port."""
         connection, self._connection = self._connection, None
         try:
             if connection is not None:
                 if self._committed > self._committed_kept and not self._failed:
-                    # With a full disk the robot ends without it.
+                    # If the disk is full, close without persisting the commit index.
                     with suppress(sqlite3.Error):
                         self._keep_committed(connection, self._state)
                 connection.close()
@@ -204,7 +204,7 @@ class SqliteStorage:
     # -- opening ------------------------------------------------------------------------------
 
     def _check(self, swarm: str, robot: str) -> None:
-        """Hold that the database is this robot's, and in a format that can be read here."""
+        """Check that the database belongs to this robot and has a supported format."""
         connection = self._alive()
         (application,) = connection.execute('PRAGMA application_id').fetchone()
         (version,) = connection.execute('PRAGMA user_version').fetchone()
@@ -237,7 +237,7 @@ class SqliteStorage:
             )
 
     def _is_ours(self, tables: set[str]) -> bool:
-        """Return whether the content is of this version, whatever the header says."""
+        """Return whether the content has the current schema, regardless of the header."""
         if 'identity' not in tables:
             return False
         rows = self._alive().execute('SELECT * FROM identity').fetchall()
@@ -249,7 +249,7 @@ class SqliteStorage:
     # -- reading ------------------------------------------------------------------------------
 
     def _rows(self, table: str) -> list[Row]:
-        """Return all rows of a table that has one, without `id`."""
+        """Return the rows of a single-row table, without `id`."""
         return [row[1:] for row in self._alive().execute(f'SELECT * FROM {table}')]
 
     def _read_boot(self) -> int:
@@ -262,13 +262,13 @@ class SqliteStorage:
         return None if snapshot is None else snapshot.mark
 
     def _read_records(self) -> tuple[RecordRows, list[Record]]:
-        """Return where the records stand, and all of them, sorted by key."""
+        """Return the slot table and all records, sorted by key."""
         rows = self._alive().execute('SELECT * FROM record').fetchall()
         with self._damage_in('table record'):
             return read_records(rows, self._state.records)
 
     def _read_committed(self) -> int:
-        """Return what was committed; 0 where that is not known of this very log."""
+        """Return the stored commit index, or 0 if it is missing or does not match this log."""
         connection = self._alive()
         if not connection.execute(
             "SELECT 1 FROM sqlite_schema WHERE name = 'committed'"
@@ -283,7 +283,7 @@ class SqliteStorage:
 
     def _first_row(self) -> int:
         (first,) = self._alive().execute('SELECT min(idx) FROM entry').fetchone()
-        # What is no number is found where the log is read.
+        # A non-integer index is detected later, when the log is read.
         return first if isinstance(first, int) else self._state.mark_index + 1
 
     def _read_entries(self) -> Iterator[Entry]:
@@ -308,7 +308,7 @@ class SqliteStorage:
     def _checked(
         self, before: int, index: int, term: int, kind: int, data: bytes, stored: int
     ) -> tuple[Entry, int]:
-        """Return an entry and the chain at it, from its row and the chain before it."""
+        """Verify a row against the previous chain value; return its entry and chain value."""
         try:
             entry = Entry(index, term, EntryKind(kind), data)
             chain = link(before, entry)
@@ -321,7 +321,7 @@ class SqliteStorage:
         return entry, chain
 
     def _term_at(self, index: int) -> int | None:
-        """Return the term of a stored entry: checked, for the log is cut by what it says."""
+        """Return the term of a stored entry, verified because truncation depends on it."""
         if not self._state.mark_index < index <= self._state.last_index:
             return None
         row = (
@@ -354,14 +354,14 @@ class SqliteStorage:
         row = snapshot_row(snapshot)
         checksum = row[-1]
         assert isinstance(checksum, int)
-        # Removed first: the pages of the old one are then free for the new one.
+        # Delete first, so that the new snapshot can reuse the old one's pages.
         connection.execute('DELETE FROM snapshot')
         connection.execute('INSERT INTO snapshot VALUES (0, ?, ?, ?, ?, ?)', row)
         index = snapshot.mark.index
         if stays:
             chain = self._chain_at(state, index)
             return replace(state, mark_index=index, mark_chain=chain, snapshot=checksum)
-        # Without a condition, which SQLite does at once however long the log is.
+        # SQLite runs a DELETE without a condition quickly, however long the log is.
         connection.execute('DELETE FROM entry')
         return replace(
             state, mark_index=index, mark_chain=checksum, last_index=index, chain=checksum,
@@ -392,7 +392,7 @@ class SqliteStorage:
         self._committed_kept = index
 
     def _sweep(self, connection: sqlite3.Connection, state: State, added: int) -> int:
-        """Remove some rows that the snapshot covers; returns the first that may be left."""
+        """Delete some rows covered by the snapshot; return the first index that may remain."""
         if self._swept > state.mark_index:
             return self._swept
         end = min(state.mark_index + 1, self._swept + SWEEP_ROWS + 2 * added)
@@ -408,7 +408,7 @@ class SqliteStorage:
 
     @contextmanager
     def _transaction(self) -> Iterator[sqlite3.Connection]:
-        """Commit what happens inside, durably, or leave everything as it was."""
+        """Commit the block durably, or roll it back on failure."""
         connection = self._alive()
         with self._typed_errors():
             connection.execute('BEGIN IMMEDIATE')
@@ -416,7 +416,7 @@ class SqliteStorage:
                 yield connection
                 connection.execute('COMMIT')
             except BaseException:
-                # SQLite has rolled back by itself after some errors.
+                # After some errors, SQLite has already rolled back.
                 if connection.in_transaction:
                     connection.execute('ROLLBACK')
                 raise
@@ -429,8 +429,8 @@ class SqliteStorage:
         except StorageFull:
             raise
         except StorageError as error:
-            # What the kernel holds may differ from what the disk holds (a failed fsync is not
-            # repeated), so nothing here is believed any more.
+            # The kernel's cache may now differ from the disk (a failed fsync is not retried), so
+            # refuse all further use.
             self._failed = str(error)
             raise
 

@@ -1,4 +1,4 @@
-"""When a thread has its turn that does for others what takes long, such as writing to a disk."""
+"""Scheduling of a worker thread that performs slow operations, such as disk writes."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ T = TypeVar('T')
 
 class Turns:
     """
-    The turns of one thread, which takes all that waits together.
+    The wake-up schedule of one thread, which processes all queued items in each turn.
 
-    :param due_s: when the first one is, by the monotonic clock, if nothing comes before.
-    :ivar closing: the next turn is the last one, or it is now.
+    :param due_s: latest time of the first turn, on the monotonic clock.
+    :ivar closing: whether the current or next turn is the last.
     """
 
     def __init__(self, due_s: float) -> None:
@@ -26,19 +26,19 @@ class Turns:
         self.closing = False
 
     def put(self, queue: deque[Any], item: object, patience_s: float = 0.0) -> None:
-        """Put something into a queue of the thread; its turn is after so long at the latest."""
+        """Queue an item and schedule a turn within `patience_s`."""
         with self._changed:
             queue.append(item)
             self._bring_forward(time.monotonic() + patience_s)
 
     def close(self) -> None:
-        """Give the thread its last turn now."""
+        """Wake the thread for its last turn."""
         with self._changed:
             self.closing = True
             self._changed.notify()
 
     def not_after(self, due_s: float) -> None:
-        """Have the next turn at this time at the latest."""
+        """Schedule the next turn no later than `due_s`."""
         with self._changed:
             self._bring_forward(due_s)
 
@@ -50,10 +50,10 @@ class Turns:
     @contextmanager
     def next(self, due_s: float) -> Iterator[bool]:
         """
-        Wait for the next turn; nobody puts anything into a queue while the block has it `emptied`.
+        Wait for the next turn; `put` is locked out while the block drains queues with `emptied`.
 
-        :param due_s: when the one behind it is.
-        :returns: whether it is the last one.
+        :param due_s: time of the following turn.
+        :returns: whether this is the last turn.
         """
         with self._changed:
             while not self.closing and (left := self._due_s - time.monotonic()) > 0:
@@ -64,9 +64,9 @@ class Turns:
 
 def emptied(queue: deque[T]) -> list[T]:
     """
-    Return all that a queue held.
+    Drain a queue and return its items.
 
-    The queue stays the same one: another thread may be on its way into `put` with it.
+    The queue is cleared in place, because another thread may be about to pass it to `put`.
     """
     items = list(queue)
     queue.clear()
@@ -76,7 +76,7 @@ def emptied(queue: deque[T]) -> list[T]:
 def started(
     name: str, work: Callable[[], object], failed: Callable[[Exception], object]
 ) -> threading.Thread:
-    """Return a thread that runs; `failed` is told what ends it, as nobody is answered any more."""
+    """Start and return a thread; `failed` is called with the exception that stops it."""
 
     def run() -> None:
         try:

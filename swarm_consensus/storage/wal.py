@@ -1,14 +1,13 @@
 """
-Looks at SQLite's write-ahead log before SQLite does.
+Validation of SQLite's write-ahead log before SQLite opens it.
 
-SQLite takes the frames of its log up to the first one whose checksum fails and passes over the
-rest in silence. That is right for a torn tail, the last transaction of a robot that lost its
-power. It is not where a disk rots: transactions that were synced and answered for would be gone,
-a vote with them. Every transaction is synced before the next one is written, so a bad frame with
-two commits of the same log behind it, or in it, is damage; with one, it may be the torn last
-transaction, and nothing on the disk can tell. But a commit hides where the header of its own frame
-is bad. Then pages tell: a transaction writes each of its pages once, so where one is there twice
-before the last commit, two transactions are.
+SQLite accepts frames up to the first bad checksum and silently ignores the rest. That is correct
+for a torn tail, the last transaction before a power failure. After disk corruption, however, it
+would drop synced and acknowledged transactions, possibly including a vote. Each transaction is
+synced before the next is written, so a bad frame with two commits of the same log in or after it is
+damage; with one commit it is indistinguishable from a torn last transaction. A commit is hidden if
+its own frame header is bad. In that case page numbers decide: a transaction writes each page once,
+so a page that occurs twice before the last commit implies two transactions.
 
 The format is https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
 """
@@ -44,12 +43,12 @@ class _Frame:
 
 def check_wal(database: Path) -> None:
     """
-    Hold that no synced transaction in the write-ahead log of a closed database is damaged.
+    Check that no synced transaction in a closed database's write-ahead log is damaged.
 
     A log that is missing, empty or all zeros (preallocated) holds no transaction.
 
-    :param database: the database file; its log has the same name with '-wal' behind.
-    :raises StorageDamaged: names the log and the offset of the first bad frame.
+    :param database: the database file; its log has the same name with the suffix '-wal'.
+    :raises StorageDamaged: the log is damaged; the message gives the offset of the first bad frame.
     :raises OSError: the log cannot be read.
     """
     path = database.with_name(database.name + '-wal')
@@ -65,8 +64,8 @@ def check_wal(database: Path) -> None:
         raise StorageDamaged(path, 'offset 0', 'the header of the write-ahead log is unreadable')
     bad: _Frame | None = None
     commits = 0
-    # Pages since the last commit that can be read. What stands behind the next commit may be left
-    # over from a transaction that was given up, and says nothing.
+    # Pages since the last readable commit. Frames after the next commit may be left over from an
+    # aborted transaction, and are ignored.
     pages: set[int] = set()
     twice = False
     for frame in _frames(data):
@@ -77,8 +76,8 @@ def check_wal(database: Path) -> None:
         if bad is None and frame.commits:
             pages.clear()
         elif not commits:
-            # Of a commit itself the page may be there before: SQLite may have written it early to
-            # make room in memory, and then writes the last page anew.
+            # A commit frame may repeat a page: SQLite may spill it early to free memory, and then
+            # rewrites the last page.
             twice = twice or frame.page in pages
             if frame.page:
                 pages.add(frame.page)
@@ -92,9 +91,9 @@ def check_wal(database: Path) -> None:
 
 def merge_wal(database: Path) -> bytes:
     """
-    Return a closed database with the transactions of its log that can be read, as one image.
+    Return the bytes of a closed database merged with its log's readable transactions.
 
-    Nothing is judged here: the result may be damaged. It is no longer in write-ahead mode.
+    The result is not validated and may be damaged. It is no longer in write-ahead mode.
 
     :raises OSError: the database cannot be read.
     """
@@ -115,7 +114,7 @@ def merge_wal(database: Path) -> bytes:
                     image.extend(bytes(max(0, start + page_bytes - len(image))))
                     image[start : start + page_bytes] = data[body : body + page_bytes]
                 pending.clear()
-    image[18:20] = b'\x01\x01'  # versions of writing and reading: a rollback journal
+    image[18:20] = b'\x01\x01'  # write and read versions: rollback journal
     return bytes(image)
 
 
@@ -145,14 +144,14 @@ def _frames(data: bytes) -> Iterator[_Frame]:
             sum_0, sum_1 = _checksum(body, order, sum_0, sum_1)
             intact = (sum_0, sum_1) == (check_0, check_1)
         else:
-            # Either the end of the log, with frames of an earlier round or zeros behind it, or
-            # a frame whose own header is damaged: what follows tells.
+            # Either the end of the log, followed by stale frames or zeros, or a frame with a
+            # damaged header; the following frames show which.
             intact = False
         yield _Frame(offset, page if ours else 0, ours and pages > 0, intact)
 
 
 def _checksum(data: bytes, order: str, sum_0: int, sum_1: int) -> tuple[int, int]:
-    """Return SQLite's checksum: each sum is the two before it plus the next word, modulo 2**32."""
+    """Return SQLite's checksum: each sum adds the next word to the previous two, mod 2**32."""
     words = np.frombuffer(data, f'{order}u4').astype(np.uint32)
     words[:2] += np.array([(sum_0 + sum_1) & _WORD_MASK, sum_1], np.uint32)
     weights = _weights(len(words))
@@ -161,7 +160,7 @@ def _checksum(data: bytes, order: str, sum_0: int, sum_1: int) -> tuple[int, int
 
 @cache
 def _weights(count: int) -> NDArray[np.uint32]:
-    """Return how often each of `count` words is in the last sum: Fibonacci numbers, falling."""
+    """Return each word's weight in the final sum: descending Fibonacci numbers."""
     numbers = [1, 1]
     while len(numbers) < count:
         numbers.append((numbers[-2] + numbers[-1]) & _WORD_MASK)

@@ -1,4 +1,4 @@
-"""A storage that hands everything on to another one, and does something around each write."""
+"""A storage wrapper that delegates all calls and runs a hook around each write."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ Arguments = TypeVarTuple('Arguments')
 
 
 class StorageWrapper(ABC):
-    """The port `Storage`."""
+    """Base class of wrappers that implement the `Storage` port."""
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
 
     @abstractmethod
     def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        """Call a method that writes."""
+        """Call a write method of the wrapped storage."""
 
     @property
     def last_boot(self) -> int:

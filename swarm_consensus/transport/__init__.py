@@ -1,7 +1,7 @@
 """
-What robots say to each other: values in, bytes out, and back again with every field checked.
+The wire format between robots: serialization, and deserialization with every field validated.
 
-Rules of this room: no ROS, clock, socket or thread, and of files only those of the keys; the
-standard library, numpy, msgspec, zstandard, cryptography, nacl, yaml and `protocols` only. What a
-peer sent never raises beyond this room: it is counted and dropped.
+Package rules: no ROS, clock, socket or thread, and no files except key files; import only the
+standard library, numpy, msgspec, zstandard, cryptography, nacl, yaml and `protocols`. Invalid data
+from a peer never raises outside this package; it is counted and dropped.
 """

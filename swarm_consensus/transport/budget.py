@@ -1,16 +1,16 @@
 """
-How many bytes a robot may put on the radio, and which class of traffic gets them.
+A robot's byte budget on the radio, and its allocation to traffic classes.
 
-A token bucket holds the bytes: never more than rate * t + burst leave in any t. Of what is in it
-the less urgent classes must leave a part to the more urgent ones, as trunk reservation does on
-telephone lines: under a flood of beliefs the bucket then stands at what is kept for elections and
-the log, and these leave at once, as if there were no flood.
+A token bucket limits the traffic to rate * t + burst in any interval t. Less urgent classes must
+leave part of the bucket to more urgent ones, like trunk reservation in telephony. Under a flood of
+beliefs the bucket stays at the level reserved for elections and the log, whose frames are therefore
+sent without delay.
 
-Classes go strictly in their order, with one exception, as a class may ask for all that there is:
-the log for what users propose, and even elections for rounds of heartbeats that confirm reads. Then
-no evidence would arrive, no robot that was away would catch up, and no read would end whose answer
-travels with the log. So each class below the first that waits saves a small share of what comes in,
-which no other class can touch, and its next frame leaves when it has saved what that takes.
+Classes are served in strict priority order, with one exception, because a class can demand the
+whole budget: the log for user proposals, and even elections for the heartbeat rounds that confirm
+reads. That would starve evidence, catch-up, and reads whose response travels with the log. Each
+waiting class below the first therefore saves a small guaranteed share of the rate, and sends its
+next frame once it has saved enough.
 """
 
 from __future__ import annotations
@@ -22,21 +22,21 @@ from swarm_consensus.transport.frame import TrafficClass
 _SECOND = 1_000_000_000
 _EVER = 2**62
 
-# IPv4, UDP, and of RTPS 2.x: header, INFO_TS, DATA with no inline QoS.
+# Header sizes: IPv4, UDP, and RTPS 2.x (header, INFO_TS, DATA without inline QoS).
 _IP_BYTES = 20
 _UDP_BYTES = 8
 _RTPS_BYTES = 20 + 12 + 24
-# An IP packet over Ethernet or Wi-Fi carries so much of a datagram.
+# Datagram bytes per IP packet over Ethernet or Wi-Fi.
 _FRAGMENT_BYTES = 1480
-# msg/Frame.msg in CDR: encapsulation, version, class and swarm, the other numbers, four lengths,
-# the closing zeros of two strings, and the most padding.
+# CDR overhead of msg/Frame.msg: encapsulation, version, class and swarm, the other numbers, four
+# lengths, two string terminators, and worst-case padding.
 _CDR_BYTES = 4 + 16 + 24 + 4 * 4 + 2 + 13
 
-# What a class leaves in the bucket, in thousandths of what comes in a second: a tenth of a second
-# for elections, three more for the log.
+# Reserves in the bucket, in thousandths of the rate: 0.1 s for elections and a further 0.3 s for
+# the log.
 _KEPT_FOR_ELECTIONS = 100
 _KEPT_FOR_LOG = 400
-# And so much at once is the most that beliefs take, and that bulk takes, of a bucket that is full.
+# Maximum burst of beliefs and of bulk traffic from a full bucket, in thousandths of the rate.
 _BELIEF_BURST = 500
 _BULK_BURST = 400
 # Guaranteed shares, in thousandths of the budget.
@@ -46,26 +46,26 @@ _SHARES = {
     TrafficClass.BELIEF: 50,
     TrafficClass.BULK: 50,
 }
-# Several messages share a frame up to this part of a second, so that what is more urgent never
-# waits long behind one, and up to one packet in any case.
+# Messages share a frame up to rate / _FRAME bytes, but at least one packet, so that urgent traffic
+# never waits long behind one.
 _FRAME = 50
 FRAME_BYTES_MIN = 900
 
-# Below this the signs of life of a swarm alone would need more than all.
+# Below this rate, a swarm's heartbeats alone would exceed the budget.
 RATE_MIN = 1_000
-# A queue that has stood so long is as bad as it gets.
+# Queueing time at which the pressure reaches its maximum.
 PRESSURE_FULL_NS = _SECOND
 
 
 def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int) -> int:
     """
-    Return an estimate of what a frame takes on the network: one copy, over IPv4, UDP and RTPS.
+    Estimate the size of one copy of a frame on the network, with IPv4, UDP and RTPS.
 
-    What DDS adds by itself is not in it: discovery, the acknowledgements of reliable topics, and
-    copies, where it sends one to each receiver.
+    The estimate excludes DDS's own traffic: discovery, acknowledgements of reliable topics, and
+    per-receiver copies.
 
     :param sender_bytes: length of the name of the sender.
-    :param to_bytes: length of the name of the only receiver; 0: for all.
+    :param to_bytes: length of the only receiver's name; 0 for a broadcast.
     """
     datagram = (
         _UDP_BYTES + _RTPS_BYTES + _CDR_BYTES
@@ -76,10 +76,10 @@ def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_byt
 
 class TokenBucket:
     """
-    Bytes that may leave. Exact: no rounding ever lets more through, or loses any.
+    A token bucket of bytes, with exact arithmetic that has no rounding errors.
 
-    :param rate: bytes that come in each second.
-    :param burst: most bytes that it holds; it begins full.
+    :param rate: refill rate in bytes per second.
+    :param burst: capacity in bytes; the bucket starts full.
     """
 
     __slots__ = ('_at_ns', '_level', 'burst', 'rate')
@@ -89,12 +89,12 @@ class TokenBucket:
             raise ValueError(f'rate ({rate}) and burst ({burst}) must be at least 1')
         self.rate = rate
         self.burst = burst
-        # In bytes times nanoseconds, so that what comes in is a whole number.
+        # Scaled by nanoseconds per second, so that refills are integers.
         self._level = burst * _SECOND
         self._at_ns = now_ns
 
     def level(self, now_ns: int) -> int:
-        """Return the whole bytes that are in it."""
+        """Return the number of whole bytes available."""
         passed_ns = now_ns - self._at_ns
         if passed_ns > 0:
             self._level = min(self._level + passed_ns * self.rate, self.burst * _SECOND)
@@ -103,23 +103,23 @@ class TokenBucket:
 
     def take(self, amount: int, now_ns: int) -> None:
         """
-        Take bytes out.
+        Remove bytes from the bucket.
 
-        :raises ValueError: there are not so many in it.
+        :raises ValueError: not enough bytes are available.
         """
         if amount > self.level(now_ns):
             raise ValueError(f'{amount} bytes of {self.level(now_ns)}')
         self._level -= amount * _SECOND
 
     def owe(self, amount: int) -> None:
-        """Take bytes out that have yet to come in."""
+        """Remove bytes on credit; the level may become negative."""
         self._level -= amount * _SECOND
 
     def wait_ns(self, amount: int, now_ns: int, growing: int = 0) -> int:
         """
-        Return how long it takes until so many bytes are in it, were there no `burst`.
+        Return the time until `amount` bytes are available, ignoring `burst`.
 
-        :param growing: bytes a second by which the amount grows meanwhile; less than `rate`.
+        :param growing: growth of `amount` in bytes per second; must be less than `rate`.
         """
         self.level(now_ns)
         missing = amount * _SECOND - self._level
@@ -127,7 +127,7 @@ class TokenBucket:
 
 
 def least_burst(rate: int, largest_frame_bytes: int) -> int:
-    """Return the smallest burst with which a robot can send every frame that it may have to."""
+    """Return the smallest burst that lets a robot send its largest frame."""
     return max(rate, largest_frame_bytes + rate * _KEPT_FOR_ELECTIONS // 1000)
 
 
@@ -135,10 +135,10 @@ class Budget:
     """
     The byte budget of a robot.
 
-    :param rate: bytes a second, whole frames, by `wire_bytes`.
-    :param burst: most bytes at once; see `least_burst`.
-    :ivar frame_bytes: several messages share a batch up to this size.
-    :raises ValueError: settings with which some frames could never leave.
+    :param rate: bytes per second, counting whole frames with `wire_bytes`.
+    :param burst: maximum burst in bytes; see `least_burst`.
+    :ivar frame_bytes: maximum size of a batch of several messages.
+    :raises ValueError: the settings would prevent some frames from ever being sent.
     """
 
     def __init__(self, rate: int, burst: int, now_ns: int) -> None:
@@ -160,17 +160,16 @@ class Budget:
         }
         self._kept = tuple(kept[each] for each in TrafficClass)
         self._shares = {each: max(1, rate * share // 1000) for each, share in _SHARES.items()}
-        # Since when something of a class waits for bytes; -1: nothing does.
+        # Time since which each class has been waiting for bytes; -1 if it is not waiting.
         self._waits_since_ns = [-1] * len(TrafficClass)
-        # When a class last sent a frame, or began to wait.
+        # Time at which each class last sent a frame or started waiting.
         self._served_ns = [now_ns] * len(TrafficClass)
 
     def choose(self, costs: Mapping[TrafficClass, int], now_ns: int) -> TrafficClass | None:
         """
-        Return the class that sends its next frame now; None: nobody may.
+        Return the class that may send its next frame now, or None.
 
-        :param costs: the most that the next frame of each class takes that has one to send, the
-            most urgent first.
+        :param costs: maximum cost of the next frame of each class that has one, most urgent first.
         """
         if not costs:
             return None
@@ -186,7 +185,7 @@ class Budget:
         return None
 
     def spend(self, traffic_class: TrafficClass, cost: int, now_ns: int) -> None:
-        """Take note that a frame leaves which takes so much."""
+        """Charge the cost of a sent frame."""
         self._bucket.take(cost, now_ns)
         self._served_ns[traffic_class] = now_ns
 
@@ -195,7 +194,7 @@ class Budget:
         self._bucket.owe(cost)
 
     def leave_waiting(self, waiting: Iterable[TrafficClass], now_ns: int) -> None:
-        """Take note of the classes that have to wait for bytes, and that the others have not."""
+        """Record which classes are still waiting for bytes, and reset the others."""
         since = self._waits_since_ns
         still = set(waiting)
         for traffic_class in TrafficClass:
@@ -205,11 +204,11 @@ class Budget:
                 since[traffic_class] = self._served_ns[traffic_class] = now_ns
 
     def due_ns(self, costs: Mapping[TrafficClass, int], now_ns: int) -> int:
-        """Return when the next frame may leave; `costs` as in `choose`, not empty."""
+        """Return when the next frame may be sent; `costs` is as in `choose`, and not empty."""
         bucket = self._bucket
         head = next(iter(costs))
         saved = self._saved(costs, now_ns)
-        # What the others save grows meanwhile.
+        # The savings of the other classes keep growing during the wait.
         others = sum(saved.values()) - saved.get(head, 0)
         growing = sum(self._shares[each] for each in saved if each is not head)
         needed = self._kept[head] + costs[head] + others
@@ -221,11 +220,11 @@ class Budget:
         return now_ns + wait_ns
 
     def waits(self, traffic_class: TrafficClass) -> bool:
-        """Return whether something of a class had to wait for bytes when last all was sent."""
+        """Return whether a class was still waiting for bytes after the last send."""
         return self._waits_since_ns[traffic_class] >= 0
 
     def room(self, traffic_class: TrafficClass, now_ns: int) -> int:
-        """Return how many bytes of a class may leave at once; of a full bucket, as many as ever."""
+        """Return how many bytes a class may send immediately; unlimited if the bucket is full."""
         level = self._bucket.level(now_ns)
         if level == self._bucket.burst:
             return _EVER
@@ -233,10 +232,10 @@ class Budget:
 
     def pressure(self, traffic_class: TrafficClass, now_ns: int) -> float:
         """
-        Return how hard it presses that a class gets too few bytes: 0.0 where nothing waits, to 1.0.
+        Return the backpressure on a class, from 0.0 (not waiting) to 1.0.
 
-        What counts is how long something of the class has waited without a break (a standing queue:
-        Nichols and Jacobson, "Controlling queue delay", 2012), not how much: a burst that leaves in
+        It depends on how long the class has waited continuously (a standing queue: Nichols and
+        Jacobson, "Controlling queue delay", 2012), not on the queue size: a burst that drains in
         time is no reason to send less.
         """
         since_ns = self._waits_since_ns[traffic_class]
@@ -245,12 +244,12 @@ class Budget:
         return min(1.0, max(0, now_ns - since_ns) / PRESSURE_FULL_NS)
 
     def _needed(self, traffic_class: TrafficClass, cost: int) -> int:
-        """Return what must be in the bucket before a class sends a frame of this cost."""
-        # A frame that is larger than what is not kept for others goes when the bucket is full.
+        """Return the bucket level that a class needs to send a frame of this cost."""
+        # A frame larger than the unreserved part is sent when the bucket is full.
         return min(cost + self._kept[traffic_class], self._bucket.burst)
 
     def _saved(self, costs: Mapping[TrafficClass, int], now_ns: int) -> dict[TrafficClass, int]:
-        """Return what each class that waits has saved for its next frame, the most urgent first."""
+        """Return each waiting class's savings for its next frame, most urgent first."""
         return {
             each: min(costs[each], (now_ns - self._served_ns[each]) * share // _SECOND)
             for each, share in self._shares.items()

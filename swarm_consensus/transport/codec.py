@@ -1,13 +1,13 @@
 """
-Messages to bytes and back (docs/wire.md).
+Serialization and deserialization of messages (docs/wire.md).
 
-A message is `[kind, [field, ...]]`, or `[kind, [field, ...], [receiver, ...]]` where it is meant
-for some robots only; a batch is an array of messages. Kinds are explicit numbers that never change
-their meaning. Whatever bytes come in, only `MalformedError` comes out, and nothing larger than the
-bounds allow is ever allocated.
+A message is `[kind, [field, ...]]`, or `[kind, [field, ...], [receiver, ...]]` if it is addressed
+to specific robots; a batch is an array of messages. Kinds are explicit numbers whose meaning never
+changes. Decoding arbitrary bytes raises only `MalformedError`, and never allocates more than the
+bounds allow.
 
-A message whose kind is not in the table is one of a newer release. It must not cost the others in
-its batch, so it comes out as `Unknown`, for the receiver to count.
+A message of a kind missing from the table comes from a newer release. It is decoded as `Unknown`,
+for the receiver to count, so that the rest of its batch is not lost.
 """
 
 from __future__ import annotations
@@ -27,16 +27,16 @@ Buffer = Union[bytes, bytearray, memoryview, 'array[int]']
 
 KIND_MAX = 2**16 - 1
 _REASON_CHARACTERS_MAX = 200
-# What bytes from a peer can bring about. Errors of msgspec are ValueErrors only from 0.21 on.
+# Exceptions that a peer's bytes can cause. msgspec errors are ValueErrors only since 0.21.
 _MALFORMED = (ValueError, msgspec.MsgspecError, RecursionError, OverflowError)
 
 
 @value
 class Item(Generic[MessageT]):
     """
-    One message of a batch with its label.
+    One message of a batch, with its kind and receivers.
 
-    :param to: receivers; empty: every robot.
+    :param to: receivers; empty means all robots.
     """
 
     kind: int
@@ -58,8 +58,8 @@ class Codec(Generic[MessageT]):
 
     :param table: wire kind (0..65535) of each frozen dataclass.
     :param limits: common bounds of fields, batches and receiver lists.
-    :raises TypeError: where a type has no bounded form on the wire.
-    :raises ValueError: where a kind is out of range or a type stands in the table twice.
+    :raises TypeError: a type has no bounded wire format.
+    :raises ValueError: a kind is out of range, or a type appears in the table twice.
     """
 
     def __init__(self, table: Mapping[int, type[MessageT]], limits: Limits | None = None) -> None:
@@ -116,11 +116,11 @@ class Codec(Generic[MessageT]):
         """
         Return the bytes of one message.
 
-        They are decoded once before they leave: one field out of bounds would make every receiver
-        drop the whole batch, and with it the messages that were right.
+        The bytes are decoded once as a check: one out-of-bounds field would make every receiver
+        drop the whole batch, including its valid messages.
 
-        :param to: receivers; empty: every robot.
-        :raises EncodeError: where the type has no kind, or a field is out of bounds.
+        :param to: receivers; empty means all robots.
+        :raises EncodeError: the type has no kind, or a field is out of bounds.
         """
         try:
             kind, flatten = self._outgoing[type(message)]
@@ -136,9 +136,9 @@ class Codec(Generic[MessageT]):
 
     def decode(self, data: Buffer) -> MessageT:
         """
-        Return the message in the bytes of `encode`, whoever it is meant for.
+        Decode one message produced by `encode`, regardless of its receivers.
 
-        :raises MalformedError: whatever is wrong with the bytes.
+        :raises MalformedError: the bytes are invalid.
         """
         try:
             item = self._one.decode(data)
@@ -148,9 +148,9 @@ class Codec(Generic[MessageT]):
 
     def join(self, messages: Sequence[bytes]) -> bytes:
         """
-        Return the batch of messages that `encode` returned.
+        Join messages produced by `encode` into a batch.
 
-        :raises EncodeError: where there are more than a batch may hold.
+        :raises EncodeError: there are too many messages for one batch.
         """
         if len(messages) > self.limits.batch_messages_max:
             raise EncodeError(
@@ -166,11 +166,11 @@ class Codec(Generic[MessageT]):
         """
         Return the messages of a batch in their order.
 
-        All of them are checked; those meant for other robots are left out. What this release does
-        not know is `Unknown`.
+        All messages are validated; those addressed to other robots are omitted. Unknown kinds are
+        returned as `Unknown`.
 
-        :param receiver: robot that reads; None: everything is returned.
-        :raises MalformedError: whatever is wrong with the bytes, in any of the messages.
+        :param receiver: the receiving robot; None returns all messages.
+        :raises MalformedError: the batch or any of its messages is invalid.
         """
         try:
             items = self._items(data)
@@ -186,9 +186,9 @@ class Codec(Generic[MessageT]):
 
     def inspect_batch(self, data: Buffer) -> tuple[Item[MessageT], ...]:
         """
-        Return every message of a batch with its kind and receivers, for people to read.
+        Return every message of a batch with its kind and receivers, for inspection.
 
-        :raises MalformedError: whatever is wrong with the bytes.
+        :raises MalformedError: the bytes are invalid.
         """
         try:
             return tuple(
@@ -209,7 +209,7 @@ class Codec(Generic[MessageT]):
                     try:
                         items.append(self._one.decode(part))
                     except _MALFORMED:
-                        # That one names the place in the batch.
+                        # Raise the original error, which names the position in the batch.
                         raise error from None
                 else:
                     items.append(Unknown(labels.kind, labels.to))
@@ -225,7 +225,7 @@ class Codec(Generic[MessageT]):
         try:
             return self._incoming[type(item)][1](item.body)
         except TypeError as error:
-            # What a __post_init__ may say of fields that do not go together.
+            # A __post_init__ may raise this for inconsistent fields.
             raise ValueError(str(error)) from error
 
 
@@ -239,5 +239,5 @@ def array_header(length: int) -> bytes:
 
 
 def _short(error: Exception) -> str:
-    """Return the text of an error without the flood that a peer may have put into it."""
+    """Return an error's text, truncated because a peer can make it very long."""
     return str(error)[:_REASON_CHARACTERS_MAX]

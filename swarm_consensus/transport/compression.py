@@ -1,10 +1,10 @@
 """
-Batches in fewer bytes: zstd (RFC 8878), where it gains.
+Compression of batches with zstd (RFC 8878), when it saves enough space.
 
-A batch begins with a MessagePack array, a compressed one with the magic number of a zstd frame, so
-the first byte tells them apart. What is signed is what is on the wire. Nothing that a peer sends
-makes a receiver take more memory than its largest batch: the frame must say how large its content
-is, and that is looked at first.
+A plain batch starts with a MessagePack array and a compressed one with the zstd magic number, so
+the first byte distinguishes them. The signature covers the bytes on the wire. A peer cannot make a
+receiver allocate more than the maximum batch size: the frame must declare its content size, which
+is checked first.
 """
 
 from __future__ import annotations
@@ -14,37 +14,37 @@ import zstandard
 from swarm_consensus.transport.errors import MalformedError, OversizeError
 from swarm_consensus.transport.frame import TrafficClass
 
-# The first byte of 28 b5 2f fd, which is no MessagePack array.
+# First byte of the zstd magic number 28 b5 2f fd; no MessagePack array starts with it.
 MARK = 0x28
-# The fastest of the ordinary levels, a few tens of microseconds a frame; higher ones gain little.
+# The fastest standard level, tens of microseconds per frame; higher levels gain little.
 _LEVEL = 1
-# A compressed batch must be smaller by this share, or every receiver works for nothing.
+# Compression must save at least 1 / _GAIN of the size to be worth the receivers' work.
 _GAIN = 8
-# After so many batches in a row that gained nothing one more is tried, twice as many each time.
+# Maximum number of batches skipped after a failed attempt; the pause doubles each time.
 _PAUSE_MAX = 64
-# Of the window that a frame asks for; what it holds is smaller.
+# Maximum window size that a zstd frame may request; its content is smaller.
 WINDOW_BYTES_MAX = 1 << 20
-# Largest frame_bytes_max that a swarm may have, for those who only look at frames.
+# Largest frame_bytes_max allowed for a swarm, used by tools that only inspect frames.
 BATCH_BYTES_MAX = 1_000_000
 
 
 class Compressor:
     """
-    Compresses the batches of one sender, class by class, as far as it gains.
+    Compressor for one sender's batches, which backs off per class when it does not help.
 
-    :param bytes_min: smaller batches are left as they are.
+    :param bytes_min: smaller batches are not compressed.
     """
 
     def __init__(self, bytes_min: int) -> None:
         self.bytes_min = bytes_min
         self._zstd = zstandard.ZstdCompressor(level=_LEVEL, write_checksum=False)
-        # Batches of a class to be let through before the next try, and how many the last pause had.
+        # Per class: batches to skip before the next attempt, and the length of the last pause.
         self._pause = [0] * len(TrafficClass)
         self._pauses = [0] * len(TrafficClass)
 
     def compress(self, traffic_class: TrafficClass, batch: bytes) -> bytes:
-        """Return a batch compressed, or as it is where that gains too little."""
-        # Two frames of the agreement may have to be shown as a proof, and are hashes mostly.
+        """Return the compressed batch, or the original if the saving is too small."""
+        # Agreement frames may be needed as proof of a contradiction, and are mostly hashes.
         if traffic_class is TrafficClass.AGREEMENT or len(batch) < self.bytes_min:
             return batch
         if self._pause[traffic_class]:
@@ -61,9 +61,9 @@ class Compressor:
 
 class Expander:
     """
-    Expands the batches of peers.
+    Decompressor for the batches of peers.
 
-    :param bytes_max: largest batch, expanded; no more memory is ever taken.
+    :param bytes_max: maximum decompressed size, which also bounds the memory used.
     """
 
     def __init__(self, bytes_max: int = BATCH_BYTES_MAX) -> None:
@@ -72,10 +72,10 @@ class Expander:
 
     def expand(self, batch: bytes) -> bytes:
         """
-        Return a batch as it was before it was compressed, or as it is where it was not.
+        Return the decompressed batch, or the batch itself if it is not compressed.
 
-        :raises OversizeError: it says that it holds more than is allowed.
-        :raises MalformedError: whatever else is wrong with a compressed one.
+        :raises OversizeError: the declared size exceeds the limit.
+        :raises MalformedError: the compressed batch is otherwise invalid.
         """
         if not batch or batch[0] != MARK:
             return batch

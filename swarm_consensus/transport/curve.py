@@ -1,8 +1,8 @@
 """
-The group that the coin is made of: the points of Ed25519 of prime order, and numbers modulo it.
+Arithmetic for the coin: the prime-order subgroup of Ed25519, and its scalars.
 
-libsodium does the work with points. A point is its 32 bytes as in RFC 8032, 5.1.2, a scalar an int
-in 0..ORDER-1.
+libsodium performs the point operations. A point is 32 bytes as in RFC 8032, 5.1.2; a scalar is an
+int in 0..ORDER-1.
 """
 
 from __future__ import annotations
@@ -13,17 +13,17 @@ import hashlib
 from nacl import bindings
 from nacl.exceptions import CryptoError
 
-# Of the group, prime (RFC 8032, 5.1).
+# The prime order of the group (RFC 8032, 5.1).
 ORDER = 2**252 + 27742317777372353535851937790883648493
 POINT_BYTES = 32
 SCALAR_BYTES = 32
 
-# Of numbers that are made a point; every second one is one, so this many are never all none.
+# Maximum attempts to hash to a point; each succeeds with probability 1/2, so this always suffices.
 _TRIES_MAX = 256
 
 
 class NotAPoint(ValueError):
-    """These bytes are no point of the group, or something came out as its neutral element."""
+    """The bytes are not a point of the group, or a result is the identity element."""
 
 
 def scalar_bytes(scalar: int) -> bytes:
@@ -32,7 +32,7 @@ def scalar_bytes(scalar: int) -> bytes:
 
 
 def scalar_from(data: bytes) -> int | None:
-    """Return the scalar in bytes, or None where they are none in its one valid form."""
+    """Decode a scalar, or return None if the encoding is not canonical."""
     if len(data) != SCALAR_BYTES:
         return None
     scalar = int.from_bytes(data, 'little')
@@ -40,22 +40,22 @@ def scalar_from(data: bytes) -> int | None:
 
 
 def wide_scalar(data: bytes) -> int:
-    """Return the scalar made of 64 even bytes, as even as anybody can tell."""
+    """Reduce 64 uniform bytes to a scalar, with negligible bias."""
     return int.from_bytes(data, 'little') % ORDER
 
 
 def hash_to_scalar(*parts: bytes) -> int:
-    """Return the scalar that BLAKE2b with 64 bytes makes of parts, each with its length."""
+    """Hash length-prefixed parts to a scalar with 64-byte BLAKE2b."""
     return wide_scalar(_digest(64, parts))
 
 
 def hash_to_point(tag: bytes, name: bytes) -> bytes:
     """
-    Return the point of a name, of which nobody knows the discrete logarithm.
+    Hash a name to a point whose discrete logarithm is unknown.
 
-    The first of the numbers 0, 1, 2, ... is taken whose hash together with the name is a point of
-    the curve, and eight times that is a point of the group. It needs nothing but what every
-    implementation of Ed25519 has, and the name is no secret, so the time may tell it.
+    The name is hashed with the counters 0, 1, 2, ... until the result is on the curve; multiplying
+    it by eight gives a point of the group. This needs only standard Ed25519 operations. The name is
+    public, so the variable timing is harmless.
     """
     for number in range(_TRIES_MAX):
         found = _digest(POINT_BYTES, (tag, name, bytes([number])))
@@ -70,7 +70,7 @@ def hash_to_point(tag: bytes, name: bytes) -> bytes:
 
 
 def is_point(data: bytes) -> bool:
-    """Return whether bytes are a point of the group and not its neutral element."""
+    """Return whether the bytes are a point of the group other than the identity."""
     return len(data) == POINT_BYTES and bindings.crypto_core_ed25519_is_valid_point(data)
 
 
@@ -78,7 +78,7 @@ def base_times(scalar: int) -> bytes:
     """
     Return the base point times a scalar.
 
-    :raises NotAPoint: for scalar 0.
+    :raises NotAPoint: the scalar is 0.
     """
     try:
         return bindings.crypto_scalarmult_ed25519_base_noclamp(scalar_bytes(scalar))
@@ -90,7 +90,7 @@ def times(point: bytes, scalar: int) -> bytes:
     """
     Return a point times a scalar.
 
-    :raises NotAPoint: for bytes that are no point of the group, and for scalar 0.
+    :raises NotAPoint: the bytes are not a point of the group, or the scalar is 0.
     """
     try:
         return bindings.crypto_scalarmult_ed25519_noclamp(scalar_bytes(scalar), point)
@@ -102,7 +102,7 @@ def add(one: bytes, other: bytes) -> bytes:
     """
     Return the sum of two points.
 
-    :raises NotAPoint: for bytes that are no point of the curve.
+    :raises NotAPoint: an argument is not a point of the curve.
     """
     try:
         return bindings.crypto_core_ed25519_add(one, other)
@@ -114,7 +114,7 @@ def subtract(one: bytes, other: bytes) -> bytes:
     """
     Return the difference of two points.
 
-    :raises NotAPoint: for bytes that are no point of the curve.
+    :raises NotAPoint: an argument is not a point of the curve.
     """
     try:
         return bindings.crypto_core_ed25519_sub(one, other)
@@ -123,7 +123,7 @@ def subtract(one: bytes, other: bytes) -> bytes:
 
 
 def polynomial(coefficients: Sequence[int], at: int) -> int:
-    """Return the value of a polynomial, the constant coefficient first, modulo ORDER."""
+    """Evaluate a polynomial modulo ORDER; the constant coefficient comes first."""
     value = 0
     for coefficient in reversed(coefficients):
         value = (value * at + coefficient) % ORDER
@@ -132,9 +132,9 @@ def polynomial(coefficients: Sequence[int], at: int) -> int:
 
 def lagrange_at_zero(places: Sequence[int]) -> list[int]:
     """
-    Return by what the values at different places are to be weighted to give the value at 0.
+    Return the Lagrange coefficients that interpolate the value at 0.
 
-    :param places: from 1; one more than the degree of the polynomial.
+    :param places: distinct evaluation points, starting at 1; one more than the polynomial's degree.
     """
     weights = []
     for place in places:
@@ -150,7 +150,7 @@ def lagrange_at_zero(places: Sequence[int]) -> list[int]:
 def _digest(size: int, parts: Sequence[bytes]) -> bytes:
     state = hashlib.blake2b(digest_size=size)
     for part in parts:
-        # With its length in front, no part flows into the next.
+        # The length prefix keeps the boundaries between parts unambiguous.
         state.update(len(part).to_bytes(4, 'big'))
         state.update(part)
     return state.digest()

@@ -1,8 +1,8 @@
 """
-Making the keys of a swarm, all at once and in one place.
+Generation of all keys of a swarm by a trusted dealer.
 
-Whoever deals knows all the secrets for that moment, so it is done by the operator, on a computer
-that is trusted, and each robot is given its own file and no other.
+The dealer briefly knows all secrets, so the operator runs this on a trusted computer and gives each
+robot only its own file.
 """
 
 from __future__ import annotations
@@ -22,12 +22,13 @@ def deal(
     random_bytes: Callable[[int], bytes] = secrets.token_bytes,
 ) -> dict[str, Keys]:
     """
-    Return what each robot of a swarm holds.
+    Generate the keys of each robot of a swarm.
 
-    :param robots: all of the swarm.
-    :param faults_max: so many robots together must not know the coin: the f of the agreement.
-    :param random_bytes: a source that nobody can guess, except in tests.
-    :raises ValueError: no robots, one named twice, or faults_max out of range.
+    :param robots: all robots of the swarm.
+    :param faults_max: the f of the agreement: this many colluding robots must not be able to
+        predict the coin.
+    :param random_bytes: source of random bytes; must be unpredictable, except in tests.
+    :raises ValueError: there are no robots, a name is duplicated, or faults_max is out of range.
     """
     names = list(robots)
     if len(set(names)) != len(names):
@@ -39,13 +40,13 @@ def deal(
         )
     seeds = {robot: random_bytes(SEED_BYTES) for robot in sorted(names)}
     while True:
-        # Shamir (1979): f shares fit every secret, f + 1 give it.
+        # Shamir (1979): f shares reveal nothing about the secret; f + 1 determine it.
         coefficients = [curve.wide_scalar(random_bytes(64)) for _ in range(faults_max + 1)]
         shares = {
             robot: curve.polynomial(coefficients, place)
             for place, robot in enumerate(sorted(names), start=1)
         }
-        # A coefficient or a share of 0 has no point. It comes once in 2^252 dealings.
+        # A zero coefficient or share has no point; this happens with probability 2^-252.
         if all(coefficients) and all(shares.values()):
             break
     public = PublicKeys(

@@ -1,4 +1,4 @@
-"""A frame as a value, and the counts of what became of frames (msg/Frame.msg, FrameCounters)."""
+"""The frame type and the frame counters (msg/Frame.msg, FrameCounters)."""
 
 from __future__ import annotations
 
@@ -9,22 +9,22 @@ from typing import NamedTuple
 from swarm_consensus.protocols.values import value
 
 VERSION = 1
-# In the place of the receiver, before the number of a format: the frame is for all robots that know
-# that format. Robots of an older release take it for another robot's, and drop it unread. No name
-# of a robot begins like it.
+# Prefix of a format number in the receiver field: the frame is for all robots that support that
+# format. Older releases treat it as addressed to another robot and drop it unread. No robot name
+# starts with it.
 FORMAT_MARK = '@'
 # Prefix of the receiver's name in a direct frame, which the carrier delivers to that robot only.
 DIRECT_MARK = '>'
 DIRECT_FORMAT = 14
-# Set in the nonce of a robot that knows direct frames. Older releases draw 63 bits.
+# Set in the nonce of a robot that supports direct frames. Older releases use 63 random bits.
 DIRECT_BIT = 1 << 63
-# Of a batch of the class AGREEMENT: two such frames of one robot that contradict each other are
-# shown to the others as a proof, which has to fit into one frame of another class.
+# Maximum size of an AGREEMENT batch: two contradictory frames of one robot are forwarded as proof,
+# which must fit in one frame of another class.
 AGREEMENT_BYTES_MAX = 20_000
 
 
 class TrafficClass(IntEnum):
-    """What goes first where the radio cannot carry everything; smaller goes first."""
+    """Priority of a frame when the radio is congested; lower values are sent first."""
 
     ELECTION = 0
     LOG = 1
@@ -36,17 +36,17 @@ class TrafficClass(IntEnum):
 @value
 class FrameHeader:
     """
-    Who sent a frame, to whom, and which one it is.
+    The sender, receiver and identity of a frame.
 
     :param version: VERSION of the sender.
-    :param traffic_class: a TrafficClass, or any other number where a peer is broken.
+    :param traffic_class: a TrafficClass; a faulty peer may send any number.
     :param swarm: hash of the name of the swarm (`hashes.swarm_hash`).
     :param sender: robot id.
     :param to: robot id, or empty for every robot; FORMAT_MARK and the number of a format; or
         DIRECT_MARK and a robot id.
-    :param incarnation: boot of the sender; a later boot has a larger number.
-    :param nonce: random number drawn at boot; tells two robots of one name apart.
-    :param sequence: counts the sender's frames of this boot over all classes, from 1.
+    :param incarnation: boot number of the sender; later boots have larger numbers.
+    :param nonce: random number chosen at boot; distinguishes two robots with the same name.
+    :param sequence: frame number within the sender's boot, across all classes, starting at 1.
     """
 
     version: int
@@ -63,7 +63,7 @@ class Frame(NamedTuple):
     """
     A header and its batch of encoded messages.
 
-    :param signature: by the key of the sender; empty where the swarm has no keys.
+    :param signature: the sender's signature; empty if the swarm has no keys.
     """
 
     header: FrameHeader
@@ -72,15 +72,15 @@ class Frame(NamedTuple):
 
 
 def direct_receiver(header: FrameHeader) -> str:
-    """Return the receiver of a direct frame; '' if the frame travels to all robots."""
+    """Return the receiver of a direct frame, or '' if the frame is broadcast."""
     return header.to[1:] if header.to[:1] == DIRECT_MARK else ''
 
 
 def batch_bytes_max(traffic_class: int, frame_bytes_max: int) -> int:
     """
-    Return the most bytes that a batch of a class may have.
+    Return the maximum batch size of a traffic class.
 
-    :param frame_bytes_max: of the swarm, for the largest batch of all.
+    :param frame_bytes_max: the swarm's maximum batch size for any class.
     """
     if traffic_class == TrafficClass.AGREEMENT:
         return min(AGREEMENT_BYTES_MAX, frame_bytes_max // 3)
@@ -90,11 +90,11 @@ def batch_bytes_max(traffic_class: int, frame_bytes_max: int) -> int:
 @dataclass(slots=True)
 class FrameCounters:
     """
-    What became of the frames at this robot; the fields are those of msg/FrameCounters.msg.
+    Frame statistics of this robot; the fields match msg/FrameCounters.msg.
 
-    Always: received == accepted + not_for_us + foreign + stranger + oversize + malformed +
-    replayed + impostor + forged. Own frames that come back are not counted, and those that a
-    simulated radio keeps away have not arrived: they are `out_of_reach`.
+    Invariant: received == accepted + not_for_us + foreign + stranger + oversize + malformed +
+    replayed + impostor + forged. The robot's own looped-back frames are not counted. Frames blocked
+    by a simulated radio count as `out_of_reach`, not as received.
     """
 
     sent: int = 0
@@ -128,5 +128,5 @@ class FrameCounters:
         )
 
     def copy(self) -> FrameCounters:
-        """Return a copy that no longer changes."""
+        """Return an independent copy of the counters."""
         return FrameCounters(*(getattr(self, field.name) for field in fields(self)))

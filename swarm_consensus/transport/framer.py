@@ -11,9 +11,9 @@ from swarm_consensus.transport.signing import SIGNATURE_BYTES, Signer
 @dataclass(slots=True)
 class Framer:
     """
-    Makes frames of batches.
+    Builder that wraps batches in numbered, signed frames.
 
-    :param signer: None: the swarm has no keys.
+    :param signer: None if the swarm has no keys.
     """
 
     robot: str
@@ -41,8 +41,8 @@ class Framer:
         """
         Return a batch followed by its signature, to be sent in pieces.
 
-        The signature makes the whole usable as a proof. It covers the sequence number 0, which
-        no guard accepts in a frame, so the batch cannot be replayed as one.
+        The signature makes the reassembled batch usable as proof. It covers sequence number 0,
+        which no guard accepts in a frame, so the batch cannot be replayed as one.
         """
         if self.signer is None:
             return batch

@@ -1,11 +1,10 @@
 """
-What an arriving frame must pass before a protocol sees it (docs/wire.md, 'The guard').
+Checks that an incoming frame must pass before it reaches a protocol (docs/wire.md, 'The guard').
 
-The checks run from the cheapest to the dearest and every drop is counted. Nothing that a peer
-sends raises, and nothing of a frame is remembered before the whole of it has decoded: a frame of
-garbage with a huge sequence number or incarnation would otherwise lock the true sender out. A
-forged frame that decodes can still do that where the swarm has no keys. Where it has, nothing is
-remembered or believed of a frame that its sender has not signed.
+The checks run from cheapest to most expensive, and every drop is counted. Data from a peer never
+raises. No state is updated until the whole frame has decoded; otherwise a garbage frame with a huge
+sequence number or incarnation would lock out the real sender. Without keys, a forged frame that
+decodes can still do that. With keys, unsigned frames are neither trusted nor remembered.
 """
 
 from __future__ import annotations
@@ -33,12 +32,12 @@ from swarm_consensus.transport.window import ReplayWindow
 
 _CLASSES = len(TrafficClass)
 _MARK = bytes((MARK,))
-# As many as a message may hold (transport/schema.py).
+# Same as the limit for text in a message (transport/schema.py).
 NAME_CHARACTERS_MAX = 256
 
 
 class Verdict(Enum):
-    """What became of a frame; the value is the counter that went up, if any."""
+    """The outcome of checking a frame; the value names the incremented counter, if any."""
 
     ACCEPTED = 'accepted'
     OWN = ''
@@ -53,14 +52,14 @@ class Verdict(Enum):
 
 
 class Contact(Enum):
-    """How an accepted frame relates to the ones before it from the same robot."""
+    """The relation of an accepted frame to earlier frames from the same robot."""
 
-    FIRST = 'first'  # first one since this robot started
-    SAME = 'same'  # the boot known already
-    REBOOTED = 'rebooted'  # a later boot than the one known
+    FIRST = 'first'  # first frame since this robot started
+    SAME = 'same'  # from the already known boot
+    REBOOTED = 'rebooted'  # from a later boot than the known one
 
 
-# An Enum is slow to give its members, and each frame passes here.
+# Cached because Enum member lookup is slow and this runs for every frame.
 _ACCEPTED, _NOT_FOR_US, _SAME = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.SAME
 
 
@@ -70,18 +69,18 @@ class Receipt(Generic[MessageT]):
     The outcome for one frame.
 
     :param sender: robot id; '' unless accepted.
-    :param messages: what is meant for this robot, in order; empty unless accepted, and possibly
-        empty where it is.
+    :param messages: messages for this robot, in order; empty unless accepted, and possibly even
+        then.
     :param contact: None unless accepted.
-    :param claims: what another robot says under our own name, where the verdict is IMPOSTOR and
-        it decodes: for settling who keeps the name, never for the protocols.
-    :param reason: of a malformed frame, for people; bounded in length.
-    :param frame: the frame itself where it is accepted and signed, for those who keep it as a
-        witness; None where the swarm has no keys, as what nobody signed is no witness.
-    :param vouched: False where the frame is for another robot, and not even its header may be
-        believed, because nobody has looked whether its sender has signed it.
-    :param incarnation: of the boot that sent it; 0 unless accepted.
-    :param direct: it came as one direct frame.
+    :param claims: decoded messages that another robot sent under our name, if the verdict is
+        IMPOSTOR; used only to resolve the name conflict, never by the protocols.
+    :param reason: human-readable, length-limited reason for a malformed frame.
+    :param frame: the frame itself if it is accepted and signed, to keep as evidence; None if the
+        swarm has no keys, since an unsigned frame proves nothing.
+    :param vouched: False if the frame is for another robot and its signature was not checked, so
+        even its header cannot be trusted.
+    :param incarnation: the sender's incarnation; 0 unless accepted.
+    :param direct: whether it arrived as a single direct frame.
     """
 
     verdict: Verdict
@@ -97,32 +96,32 @@ class Receipt(Generic[MessageT]):
 
 
 class _Peer:
-    """What is remembered of one robot: its newest boot, and the frames used of that."""
+    """Replay protection state of one peer: its newest boot and the frames seen from it."""
 
     __slots__ = ('incarnation', 'nonce', 'windows')
 
     def __init__(self, incarnation: int, nonce: int) -> None:
         self.incarnation = incarnation
         self.nonce = nonce
-        # One a class: a snapshot's frames may wait long behind thousands of heartbeats, and
-        # would fall out of a common window.
+        # One window per class: snapshot frames may wait behind thousands of heartbeats and would
+        # fall out of a shared window.
         self.windows = tuple(ReplayWindow() for _ in range(_CLASSES))
 
 
 class Guard(Generic[MessageT]):
     """
-    Checks arriving frames for one robot.
+    Validator of one robot's incoming frames.
 
-    :param robot: own robot id.
-    :param nonce: own nonce of this boot.
-    :param swarm: own swarm's hash.
-    :param robots: ids of all robots of the swarm; own one may be among them.
-    :param frame_bytes_max: largest batch that is looked at.
-    :param counters: counted up here; shared with the outbox.
-    :param verifier: knows the keys of the swarm; None: it has none, and frames bear no signature.
-    :param guests_max: how many other robots may take part as well; where the swarm has keys, only
-        such as have one.
-    :param format_max: newest format that this robot knows.
+    :param robot: this robot's id.
+    :param nonce: this robot's nonce for the current boot.
+    :param swarm: hash of this robot's swarm name.
+    :param robots: ids of all robots of the swarm; may include this robot.
+    :param frame_bytes_max: maximum accepted batch size.
+    :param counters: counters to update; shared with the outbox.
+    :param verifier: signature verifier; None if the swarm has no keys and frames are unsigned.
+    :param guests_max: maximum number of unlisted robots that may participate; in a swarm with keys,
+        they need a key.
+    :param format_max: newest format that this robot supports.
     """
 
     def __init__(
@@ -159,7 +158,7 @@ class Guard(Generic[MessageT]):
         """
         Replace the robots of the swarm.
 
-        What was seen of one that left is kept, so that its old frames stay used if it returns.
+        The state of a removed robot is kept, so its old frames cannot be replayed if it returns.
         """
         self._robots = frozenset(robots) - {self._robot}
 
@@ -169,19 +168,19 @@ class Guard(Generic[MessageT]):
         return self._robots
 
     def forget(self, robot: str) -> None:
-        """Keep nothing of a robot that is none of the swarm's, so that others find room."""
+        """Discard the state of a guest robot, freeing its slot."""
         if robot not in self._robots:
             self._peers.pop(robot, None)
 
     def incarnation(self, robot: str) -> int | None:
-        """Return the newest boot seen of a robot; None before its first accepted frame."""
+        """Return a robot's newest known incarnation, or None before its first accepted frame."""
         peer = self._peers.get(robot)
         return None if peer is None else peer.incarnation
 
     def receive(
         self, header: FrameHeader, batch: bytes, signature: bytes = b''
     ) -> Receipt[MessageT]:
-        """Check one frame; counts it, and never raises on what is in it."""
+        """Check and count one frame; never raises on invalid content."""
         own_name = header.sender == self._robot
         right_swarm = header.version == VERSION and header.swarm == self._swarm
         if right_swarm and own_name and header.nonce == self._nonce:
@@ -194,7 +193,7 @@ class Guard(Generic[MessageT]):
             return self._impostor(header, batch, signature)
         if header.sender not in self._robots and not self._admits(header.sender):
             return self._drop(Verdict.STRANGER)
-        # Nearly all are below the smallest of the limits.
+        # Compare with the smallest limit first, which almost all frames are below.
         size = len(batch)
         if size > self._agreement_bytes_max and size > self._bytes_max(header.traffic_class):
             return self._drop(Verdict.OVERSIZE)
@@ -220,9 +219,9 @@ class Guard(Generic[MessageT]):
 
     def assembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
         """
-        Check a batch that came in pieces (`Framer.whole`).
+        Check a batch reassembled from pieces (`Framer.whole`).
 
-        :param header: of an accepted frame that carried one of them.
+        :param header: header of an accepted frame that carried one of the pieces.
         :raises MalformedError: the batch or its signature is invalid.
         """
         batch, witness = whole, None
@@ -244,7 +243,7 @@ class Guard(Generic[MessageT]):
         return self._codec.decode_batch(batch, self._robot)
 
     def _admits(self, sender: str) -> bool:
-        """Return whether a robot that nobody has named may take part."""
+        """Return whether an unlisted robot may participate."""
         if not self._guests_max or not 0 < len(sender) <= NAME_CHARACTERS_MAX:
             return False
         if self._verifier is not None and not self._verifier.knows(sender):
@@ -259,7 +258,7 @@ class Guard(Generic[MessageT]):
         return self._frame_bytes_max
 
     def unreadable(self, size: int) -> None:
-        """Count what came in place of a frame and has no header; `size` is in bytes."""
+        """Count a received payload without a readable header; `size` is in bytes."""
         self.counters.received += 1
         self.counters.received_bytes += size
         self.counters.malformed += 1
@@ -267,7 +266,7 @@ class Guard(Generic[MessageT]):
     def _used(self, peer: _Peer, header: FrameHeader) -> bool:
         if header.incarnation != peer.incarnation:
             return header.incarnation < peer.incarnation
-        # One boot has one nonce: another robot bears this peer's name, or somebody forges it.
+        # A boot has one nonce, so this is another robot with the same name, or a forgery.
         if header.nonce != peer.nonce:
             return True
         return not peer.windows[header.traffic_class].fresh(header.sequence)
@@ -296,8 +295,8 @@ class Guard(Generic[MessageT]):
         )
 
     def _overheard(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
-        # Of frames for others only a probe for a name tells this robot something, and only that is
-        # worth the check: most of the traffic is overheard.
+        # Most traffic is addressed to other robots. Only name probes among it matter, so only their
+        # signatures are checked.
         verifier = self._verifier
         vouched = verifier is None or header.to == header.sender
         if vouched and verifier is not None and not verifier.signed(header, batch, signature):

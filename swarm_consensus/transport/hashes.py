@@ -1,5 +1,6 @@
 """
-Short names of swarms and label lists, equal on every robot and in every language (docs/wire.md).
+Hashes of swarm names and label lists, identical on every robot and in every language
+(docs/wire.md).
 
 BLAKE2b with a digest of 8 bytes, read as a big-endian number with the top bit cleared, so that it
 also fits the signed integers of other languages and of databases.
@@ -19,16 +20,16 @@ def swarm_hash(name: str) -> int:
     """
     Return the hash of the name of a swarm, 0..2**63-1.
 
-    :raises ValueError: a name that has no UTF-8 form.
+    :raises ValueError: the name cannot be encoded as UTF-8.
     """
     return _hash(_SWARM + _sized(name))
 
 
 def labels_hash(labels: Iterable[str]) -> int:
     """
-    Return the hash of an ordered list of labels, 1..2**63-1; never 0, which stands for 'none'.
+    Return the hash of an ordered label list, 1..2**63-1; 0 is reserved for 'none'.
 
-    :raises ValueError: a label that has no UTF-8 form.
+    :raises ValueError: a label cannot be encoded as UTF-8.
     """
     return _hash(_LABELS + b''.join(_sized(label) for label in labels)) or 1
 
@@ -38,6 +39,6 @@ def _hash(data: bytes) -> int:
 
 
 def _sized(text: str) -> bytes:
-    # With its length in front, ['ab', 'c'] and ['a', 'bc'] are different lists.
+    # The length prefix distinguishes ['ab', 'c'] from ['a', 'bc'].
     data = text.encode()
     return len(data).to_bytes(4, 'big') + data

@@ -1,9 +1,9 @@
 """
-The keys of a swarm in files, one folder a swarm: `public.yaml`, and `<robot>.key` of each robot.
+Key files of a swarm, in one directory per swarm: `public.yaml` and a `<robot>.key` per robot.
 
-A robot needs `public.yaml` and its own file, which must be readable by its user alone. The files of
-one dealing know each other by a hash. They are written for people as well as for programs, and what
-is wrong with them is said with file, line and what to do; no secret ever stands in an error.
+A robot needs `public.yaml` and its own file, which only its user may read. A hash links the files
+that were generated together. The files are human-readable. Errors give the file, line and remedy,
+and never contain a secret.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ _KEY_FIELDS = ('version', 'swarm', 'robot', 'public', 'signing_key', 'coin_share
 
 class KeysError(Exception):
     """
-    Keys that cannot be used, or written; says what to do.
+    The keys cannot be used or written; the message says what to do.
 
-    :param path: file or folder.
-    :param text: what is wrong with it.
-    :param line: where in the file, from 1; 0: not in a line of it.
+    :param path: the file or directory.
+    :param text: description of the problem.
+    :param line: line number, starting at 1; 0 if no line applies.
     """
 
     def __init__(self, path: Path | str, text: str, line: int = 0) -> None:
-        """Keep the place; the message begins with it."""
+        """Store the location, which prefixes the message."""
         self.path = Path(path)
         self.line = line
         super().__init__(f'{path}:{line}: {text}' if line else f'{path}: {text}')
@@ -54,9 +54,9 @@ class KeysError(Exception):
 
 def key_file(robot: str) -> str:
     """
-    Return the name of the file of a robot.
+    Return the name of a robot's key file.
 
-    :raises ValueError: a name that is no file name.
+    :raises ValueError: the robot name is not a valid file name.
     """
     if not robot or robot.startswith('.') or '/' in robot or '\0' in robot:
         raise ValueError(f'robot name {robot[:100]!r} cannot be that of a file')
@@ -68,10 +68,10 @@ def key_file(robot: str) -> str:
 
 def load_keys(folder: Path, swarm: str, robot: str, robots: Iterable[str]) -> Keys:
     """
-    Return what a robot holds, with everything checked.
+    Load and validate the keys of a robot.
 
     :param robots: all robots of the swarm; each must have a key.
-    :raises KeysError: what is wrong, and what to do.
+    :raises KeysError: the keys are missing or invalid.
     """
     public = load_public(folder, swarm, robots)
     try:
@@ -113,8 +113,8 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
     """
     Return the public keys of a swarm.
 
-    :param robots: each must have a key; keys of others, who have left the swarm, do no harm.
-    :raises KeysError: what is wrong, and what to do.
+    :param robots: robots that must have a key; extra keys of former members are allowed.
+    :raises KeysError: the keys are missing or invalid.
     """
     if not folder.is_dir():
         raise KeysError(
@@ -149,7 +149,7 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
     commitments = coin.hex_list('commitments', curve.POINT_BYTES)
     try:
         public = PublicKeys(swarm, keys, faults_max, commitments)
-        # Once here, so that a polynomial that gives no share is an error of the file.
+        # Evaluate now, so that an invalid polynomial is reported as an error in the file.
         _ = public.share_points
         return public
     except ValueError as error:
@@ -161,7 +161,7 @@ def _again(path: Path) -> str:
 
 
 def _read(path: Path, secret: bool = False) -> str:
-    """Return the text of a file; a secret one must be closed to all others."""
+    """Return the text of a file; a secret file must be inaccessible to other users."""
     try:
         with path.open('rb') as file:
             mode = os.fstat(file.fileno()).st_mode
@@ -190,7 +190,7 @@ def _read(path: Path, secret: bool = False) -> str:
     except UnicodeDecodeError as error:
         line = data[: error.start].count(b'\n') + 1
         raise KeysError(path, f'is not UTF-8; {_again(path)}', line) from None
-    # As editors and word processors leave it; what counts is under the hash of the dealing.
+    # Normalize changes made by editors and word processors; the hash still protects the content.
     return plain(text).translate(_STRAIGHT).expandtabs(2)
 
 
@@ -200,7 +200,7 @@ def _root(path: Path, text: str) -> yaml.Node:
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark or error.context_mark
         line = mark.line + 1 if mark is not None else 0
-        # Without the text at the place, which may be a secret.
+        # Omit the source snippet, which may contain a secret.
         raise KeysError(path, f'is no YAML ({error.problem}); {_again(path)}', line) from None
     except yaml.reader.ReaderError as error:
         line = text[: error.position].count('\n') + 1
@@ -214,9 +214,9 @@ def _root(path: Path, text: str) -> yaml.Node:
 
 class _Fields:
     """
-    A mapping in a file, whose scalars are read as they are written.
+    A YAML mapping whose scalars are read as raw text.
 
-    :param names: what must be there, and nothing else; None: whatever is.
+    :param names: the exact set of required fields; None accepts any.
     """
 
     def __init__(
@@ -241,22 +241,22 @@ class _Fields:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Return the names in the order of the file."""
+        """Return the field names in file order."""
         return tuple(self._nodes)
 
     def line(self, name: str) -> int:
-        """Return where a field stands."""
+        """Return the line number of a field."""
         return self._nodes[name][1]
 
     def text(self, name: str) -> tuple[str, int]:
-        """Return a field as it is written, and its line."""
+        """Return the raw text of a field and its line number."""
         node, line = self._nodes[name]
         if not isinstance(node, yaml.ScalarNode):
             raise self._error(name, 'must be a single value', line)
         return node.value, line
 
     def check_version(self) -> None:
-        """Refuse files of another form."""
+        """Reject files with another format version."""
         found, line = self.text('version')
         if found != VERSION:
             raise KeysError(
@@ -267,19 +267,19 @@ class _Fields:
             )
 
     def number(self, name: str) -> int:
-        """Return a field that is a count."""
+        """Return a field as a non-negative integer."""
         found, line = self.text(name)
         if not (found.isascii() and found.isdigit()) or len(found) > 6:
             raise self._error(name, 'must be a whole number from 0', line)
         return int(found)
 
     def hex_bytes(self, name: str, size: int) -> bytes:
-        """Return a field of so many bytes in hexadecimal digits."""
+        """Decode a hexadecimal field of `size` bytes."""
         found, line = self.text(name)
         return self._hex(name, found, size, line)
 
     def hex_list(self, name: str, size: int) -> tuple[bytes, ...]:
-        """Return a field that is a list of the like."""
+        """Decode a list of hexadecimal values of `size` bytes each."""
         node, line = self._nodes[name]
         if not isinstance(node, yaml.SequenceNode):
             raise self._error(name, 'must be a list', line)
@@ -291,7 +291,7 @@ class _Fields:
         return tuple(found)
 
     def fields(self, name: str, names: tuple[str, ...] | None = None) -> _Fields:
-        """Return a field that is a mapping itself."""
+        """Return a nested mapping."""
         return _Fields(self._path, self._nodes[name][0], names, f'{self._place}{name}.')
 
     def _hex(self, name: str, text: str, size: int, line: int) -> bytes:
@@ -316,7 +316,7 @@ def _line(node: yaml.Node) -> int:
 
 
 def existing_files(folder: Path) -> list[str]:
-    """Return the names of the key files that are in a folder, sorted."""
+    """Return the sorted names of the key files in a directory."""
     if not folder.is_dir():
         return []
     names = (path.name for path in folder.iterdir())
@@ -325,13 +325,13 @@ def existing_files(folder: Path) -> list[str]:
 
 def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False) -> list[Path]:
     """
-    Write the keys of a swarm, each file whole or not at all.
+    Write the keys of a swarm, each file atomically.
 
-    :param dealt: what `dealing.deal` returned.
-    :param replace: take the place of keys that are there; without it they are kept.
+    :param dealt: the result of `dealing.deal`.
+    :param replace: whether to overwrite existing keys.
     :returns: the files written, `public.yaml` first.
-    :raises KeysError: there are keys already, or the folder cannot be written.
-    :raises ValueError: a robot whose name cannot be that of a file, or nothing to write.
+    :raises KeysError: keys already exist, or the directory is not writable.
+    :raises ValueError: a robot name is not a valid file name, or there is nothing to write.
     """
     if not dealt:
         raise ValueError('there are no keys to write')
@@ -360,7 +360,7 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
 def _write(path: Path, text: str, mode: int) -> None:
     part = path.with_name(path.name + '.part')
     part.unlink(missing_ok=True)
-    # Closed to others from its first moment, not only once it is written.
+    # Restrict the permissions at creation, before any secret is written.
     descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     with os.fdopen(descriptor, 'w', encoding='utf-8') as file:
         os.fchmod(descriptor, mode)
@@ -401,5 +401,5 @@ def _key_text(keys: Keys) -> str:
 
 
 def _quoted(text: str) -> str:
-    """Return a text as YAML takes it: JSON strings are YAML, and names like `no` are text."""
+    """Quote a string for YAML, using JSON syntax, so that names like `no` remain strings."""
     return json.dumps(text, ensure_ascii=False)

@@ -1,7 +1,7 @@
 """
-The keys of a swarm as values: what all know, and what one robot holds.
+Key types of a swarm: the public keys, and the secrets of one robot.
 
-They are made for the whole swarm at once (dealing.py) and kept in files (key_files.py).
+They are generated for the whole swarm together (dealing.py) and stored in files (key_files.py).
 """
 
 from __future__ import annotations
@@ -20,14 +20,15 @@ _TAG = b'swarm_consensus/keys/1'
 @dataclass(frozen=True)
 class PublicKeys:
     """
-    What everybody may know of the keys of a swarm.
+    The public keys of a swarm.
 
-    :param swarm: its name.
-    :param robots: public key of each robot, for its frames.
-    :param faults_max: f: any f + 1 robots throw the coin together, and f of them know nothing.
+    :param swarm: name of the swarm.
+    :param robots: public key of each robot, used to verify its frames.
+    :param faults_max: the threshold f: any f + 1 robots can toss the coin, while f robots learn
+        nothing.
     :param commitments: the base point times each coefficient of the polynomial whose value at 0
         is the secret of the coin; faults_max + 1 points (Feldman 1987).
-    :raises ValueError: keys that do not go together; says which.
+    :raises ValueError: the keys are inconsistent; the message says which.
     """
 
     swarm: str
@@ -61,7 +62,7 @@ class PublicKeys:
 
     @cached_property
     def places(self) -> dict[str, int]:
-        """Return where the polynomial of the coin gives the share of each robot, from 1."""
+        """Return each robot's evaluation point on the coin polynomial, starting at 1."""
         return {robot: place for place, robot in enumerate(sorted(self.robots), start=1)}
 
     @cached_property
@@ -71,7 +72,7 @@ class PublicKeys:
 
     @cached_property
     def digest(self) -> bytes:
-        """Return 32 bytes that are the same only for equal keys."""
+        """Return a 32-byte hash that identifies these keys."""
         state = hashlib.blake2b(digest_size=32)
         parts = [_TAG, self.swarm.encode(), self.faults_max.to_bytes(4, 'big')]
         for robot in sorted(self.robots):
@@ -92,13 +93,14 @@ class PublicKeys:
 @dataclass(frozen=True)
 class Keys:
     """
-    What one robot of a swarm holds.
+    The keys held by one robot.
 
-    :param robot: its name.
-    :param public: of the whole swarm.
-    :param signing_key: private key of this robot for its frames, 32 bytes.
-    :param coin_share: of this robot of the secret of the coin, 1..curve.ORDER-1.
-    :raises ValueError: secrets that do not belong to the public keys; says which, never what.
+    :param robot: name of the robot.
+    :param public: public keys of the whole swarm.
+    :param signing_key: this robot's private key for signing frames, 32 bytes.
+    :param coin_share: this robot's share of the coin secret, 1..curve.ORDER-1.
+    :raises ValueError: a secret does not match the public keys; the message names it without
+        revealing it.
     """
 
     robot: str

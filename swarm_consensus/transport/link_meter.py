@@ -1,4 +1,4 @@
-"""Loss and round-trip time of one link, from reports that ride on its frames (as in RTCP)."""
+"""Loss and round-trip time of one link, from reports piggybacked on its frames (as in RTCP)."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from swarm_consensus.protocols.values import value
 
 # A little less than the default presence_period, so that each heartbeat carries a report.
 REPORT_PERIOD_NS = 450_000_000
-# Weight of the past at each report: loss is averaged over about 10 s.
+# Weight of earlier samples at each report; loss is averaged over about 10 s.
 DECAY = 0.95
-# Fewer datagrams are no measurement.
+# Minimum number of datagrams for a loss measurement.
 SAMPLES_MIN = 5
 LOSSY = 0.02
 
@@ -21,10 +21,11 @@ class LinkReport:
     """
     The sender's view of its link to the receiver.
 
-    :param sent: direct frames sent on the link, this one included.
-    :param loss_permille: of the frames in the other direction; -1: not measured.
+    :param sent: number of direct frames sent on the link, including this one.
+    :param loss_permille: frame loss in the opposite direction; -1 if not measured.
     :param stamp_us: the sender's clock.
-    :param echo_us: the stamp of the last report received, plus the time since; 0: no new one.
+    :param echo_us: timestamp of the last report received, plus the time since; 0 if there is no new
+        report.
     :param applied: index up to which the sender has applied the log.
     """
 
@@ -37,12 +38,12 @@ class LinkReport:
 
 class LinkMeter:
     """
-    The figures of one link; None: not measured.
+    Statistics of one link; values are None until measured.
 
-    :ivar sent: direct frames sent; counted by the caller, like `received`.
+    :ivar sent: number of direct frames sent; counted by the caller, like `received`.
     :ivar last: the peer's newest report, which arrived at `last_ns`.
     :ivar echoed_ns: when the peer last showed that it receives this robot's reports.
-    :ivar lag: entries by which the peer's log was behind when its report arrived.
+    :ivar lag: number of entries by which the peer's log lagged when its report arrived.
     """
 
     def __init__(self) -> None:
@@ -62,7 +63,7 @@ class LinkMeter:
         return max(self.loss_in or 0.0, self.loss_out or 0.0) >= LOSSY
 
     def report(self, applied: int, now_ns: int) -> LinkReport:
-        """Return the report for the frame that was counted last."""
+        """Return the report for the most recently counted frame."""
         self.due_ns = now_ns + REPORT_PERIOD_NS
         echo_us = 0
         if self._echo and self.last is not None:

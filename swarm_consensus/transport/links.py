@@ -1,8 +1,8 @@
 """
-The direct links of one robot: a batch becomes datagrams for each of its receivers.
+The direct links of one robot, which turn a batch into datagrams for each receiver.
 
-A small batch is one frame, sent once. A large one travels through a lane (pieces.py).
-Acknowledgements and link reports ride on other frames where they can.
+A small batch is one frame, sent once. A large one goes through a lane (pieces.py). Acknowledgements
+and link reports are piggybacked on other frames when possible.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ from swarm_consensus.transport.pieces import (
 )
 
 LINK_MESSAGES = (BatchPiece, PieceAck, LinkReport)
-# Size of an IP packet. It leaves room below the smallest usual MTU, 1,280, for what DDS adds.
+# IP packet size; it leaves space for DDS overhead below the smallest common MTU, 1,280.
 PACKET_BYTES = 1_200
-# Most bytes that a report takes in a batch.
+# Maximum size of a report in a batch.
 _REPORT_BYTES = 44
 _ELECTION, _LOG, _BULK = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.BULK
 # In these classes a small batch must not overtake a large one, or it would look like a loss.
 _ORDERED = (_LOG, _BULK)
-# Bytes that may wait in a lane. What the other classes carry is soon out of date.
+# Maximum bytes queued in a lane. Data of the other classes goes stale quickly.
 _QUEUE_BYTES = dict.fromkeys(TrafficClass, 128 << 10) | {_LOG: 4 << 20, _BULK: 1 << 20}
 # First bytes of uncompressed batches whose one-byte header can count another message.
 _EXTENSIBLE = range(0x90, 0x9F)
@@ -51,13 +51,13 @@ class Links:
     """
     The links to all peers.
 
-    :param name_bytes: length of the longest name of a robot.
+    :param name_bytes: length of the longest robot name.
     :param applied: returns the index up to which this robot has applied the log.
-    :param dropped: counts batches that found their lane full.
+    :param dropped: counter of batches dropped because their lane was full.
     :ivar batch_bytes: the largest batch that fits into one packet.
     :ivar lossy: peers whose link loses datagrams.
-    :ivar voters: on a lossy link to these, small batches of the log are acknowledged and resent
-        too, which takes a few round trips instead of a heartbeat period.
+    :ivar voters: peers for which, on a lossy link, small log batches are also acknowledged and
+        resent, so recovery takes a few round trips instead of a heartbeat period.
     """
 
     def __init__(
@@ -84,19 +84,19 @@ class Links:
         self._links: dict[str, _Link] = {}
         self._active: dict[tuple[str, TrafficClass], OutgoingLane] = {}
         self._acks_due: dict[str, dict[IncomingLane, None]] = {}
-        # Above the number of every batch so far, for a lane to a peer that was forgotten.
+        # Higher than every batch number so far, for a new lane to a forgotten peer.
         self._number = framer.nonce % (1 << 30)
 
     def meter(self, robot: str) -> LinkMeter:
-        """Return the figures of the link to a peer."""
+        """Return the statistics of the link to a peer."""
         return self._link(robot).meter
 
     def busy(self, robot: str, traffic_class: TrafficClass) -> bool:
-        """Return whether pieces of a class are on their way to a peer."""
+        """Return whether pieces of a class are in flight to a peer."""
         return bool(self._active.get((robot, traffic_class)))
 
     def due_ns(self, held: Collection[TrafficClass]) -> int | None:
-        """Return when `take` has something to do; None: not by time alone."""
+        """Return when `take` is next due, or None if no timer is pending."""
         if not self._active:
             return None
         lanes = self._active.items()
@@ -118,7 +118,7 @@ class Links:
     def send(
         self, traffic_class: TrafficClass, batch: bytes, receivers: Sequence[str], now_ns: int
     ) -> list[Frame]:
-        """Return the frames of a batch that leave at once; `take` returns its pieces."""
+        """Return the frames of a batch to send immediately; `take` returns its pieces."""
         frames = []
         large, whole = len(batch) > self.batch_bytes, b''
         ordered = bool(self._active) and traffic_class in _ORDERED
@@ -136,7 +136,7 @@ class Links:
         Return the pieces that are due.
 
         :param held: classes that have to wait.
-        :param acks: also return the acknowledgements that found no frame to ride on.
+        :param acks: whether to also return acknowledgements that could not be piggybacked.
         """
         frames: list[Frame] = []
         for (robot, traffic_class), lane in tuple(self._active.items()):
@@ -190,7 +190,7 @@ class Links:
         self, robot: str, traffic_class: int, messages: Sequence[object], now_ns: int
     ) -> list[bytes]:
         """
-        Process the link's own messages in a direct frame; returns the batches that it completes.
+        Process the link messages of a direct frame and return the batches it completes.
 
         :raises MalformedError: a piece is invalid.
         """

@@ -1,15 +1,15 @@
 """
-From single messages to few frames.
+The outbox, which packs messages into as few frames as possible.
 
-A message is encoded when it is queued, so that its producer learns at once if no frame could
-carry it. Direct messages for the same receivers share a batch, which links.py sends to each of
-them. Any other frame reaches every robot: a message in it names its receivers, and the header names
-the receiver if there is only one, so that the others drop the frame unread.
+A message is encoded when it is queued, so its producer learns immediately if it is too large for a
+frame. Direct messages for the same receivers share a batch, which links.py sends to each of them.
+Any other frame reaches every robot: each message names its receivers, and if there is only one, so
+does the header, letting the others drop the frame unread.
 
-Frames are made in the order of the traffic classes, one after another and as late as possible: what
-the byte budget (budget.py) does not let leave waits in its class, where a newer message may take
-the place of an older one. The least urgent classes may linger: a message leaves at once, but those
-that follow within a moment go together.
+Frames are built one at a time in traffic class order, as late as possible. Messages that exceed the
+byte budget (budget.py) wait in their class, where a newer message may replace an older one. The
+least urgent classes may linger: the first message is sent immediately, and those that follow
+shortly after are batched.
 """
 
 from __future__ import annotations
@@ -33,48 +33,48 @@ from swarm_consensus.transport.frame import (
 from swarm_consensus.transport.framer import Framer
 from swarm_consensus.transport.signing import Signer
 
-HEADER_BYTES = len(array_header(16))  # of a batch, at most
-# What may wait in a class, as the time in which a budget would carry it: what is older is not news.
+HEADER_BYTES = len(array_header(16))  # maximum size of a batch header
+# Queue limit of a class, in seconds of the budget; older messages would be stale.
 QUEUE_SECONDS = 2
 _NEVER = 2**62
-# Batches are made so many times larger, at most, where they shrink that much.
+# Maximum factor by which well-compressing batches are enlarged.
 SHRINK_MAX = 8
-# In place of the format of a message: it travels in direct frames, where all formats may mix.
+# Pseudo format for messages sent in direct frames, which may mix all formats.
 DIRECT = -1
-# Makes frames of (class, batch, `to` of the header, receivers if the batch is direct).
+# Builds frames from (class, batch, the header's `to`, receivers if the batch is direct).
 Route = Callable[[TrafficClass, bytes, str, tuple[str, ...]], list[Frame]]
 
 
 class EnqueueResult(Enum):
-    """What became of a message that was handed to the outbox."""
+    """The result of offering a message to the outbox."""
 
     QUEUED = 'queued'
-    REPLACED = 'replaced'  # queued in the place of an older one with the same key
-    OVERSIZE = 'oversize'  # no frame could carry it
-    FULL = 'full'  # its class holds as much as it may; try again after a flush
-    TOO_NEW = 'too_new'  # not all robots of the swarm are known to know its kind
+    REPLACED = 'replaced'  # replaced an older message with the same key
+    OVERSIZE = 'oversize'  # too large for any frame
+    FULL = 'full'  # the class's queue is full; retry after a flush
+    TOO_NEW = 'too_new'  # not all robots are known to support its kind
 
     @property
     def taken(self) -> bool:
-        """Whether the message will leave."""
+        """Whether the message was queued."""
         return self in _TAKEN
 
 
-# An Enum is slow to give its members, and each message passes here.
+# Cached because Enum member lookup is slow and this runs for every message.
 _TAKEN = _QUEUED, _REPLACED = EnqueueResult.QUEUED, EnqueueResult.REPLACED
 
 
 @dataclass(slots=True)
 class ClassCounters:
     """
-    What became of the messages of one class; offered == sent + coalesced + dropped + waiting.
+    Message counters of one class; offered == sent + coalesced + dropped + waiting.
 
-    :param coalesced: replaced by a newer one before they left.
-    :param dropped: refused, because too large or because the class was full.
-    :param waiting: have not left yet.
-    :param frames: that carried what was sent.
-    :param plain_bytes: of the batches sent, before they were compressed.
-    :param bytes: of these as sent.
+    :param coalesced: messages replaced by a newer one before being sent.
+    :param dropped: messages refused because they were too large or the queue was full.
+    :param waiting: messages not sent yet.
+    :param frames: number of frames sent.
+    :param plain_bytes: size of the sent batches before compression.
+    :param bytes: size of the sent batches after compression.
     """
 
     offered: int = 0
@@ -90,9 +90,9 @@ class ClassCounters:
 @value
 class ClassTraffic:
     """
-    The counts of one class at one moment (msg/ClassTraffic.msg), as in `ClassCounters`.
+    A point-in-time copy of one class's `ClassCounters` (msg/ClassTraffic.msg).
 
-    :param waiting_bytes: of what waits.
+    :param waiting_bytes: size of the queued messages.
     :param pressure: see `Outbox.pressure`.
     """
 
@@ -119,12 +119,12 @@ class _Waiting:
 @dataclass(slots=True)
 class _Pack:
     """
-    What goes into the next frame of a class.
+    The messages selected for the next frame of a class.
 
-    :param to: the only robot that all of it is for, or its format; '' where it is for several.
-    :param size: bytes of the parts.
-    :param receivers: of a direct batch.
-    :param batch: made of them, as it goes on the wire; empty until it is made.
+    :param to: the only receiver, or the format; '' if there are several receivers.
+    :param size: total size of the parts in bytes.
+    :param receivers: receivers of a direct batch.
+    :param batch: the batch as sent on the wire; empty until it is built.
     """
 
     slots: list[object]
@@ -139,21 +139,21 @@ class Outbox(Generic[MessageT]):
     """
     Packs the messages of one boot of one robot into frames.
 
-    :param robot: own robot id.
-    :param swarm: own swarm's hash.
-    :param incarnation: of this boot.
-    :param nonce: of this boot.
-    :param frame_bytes_max: largest batch.
-    :param counters: counted up here; shared with the guard.
-    :param class_bytes_max: bytes that may wait in one class; it keeps a slow radio from filling
-        the memory, and the classes do not take room from each other. Under a budget it is as much
-        less as the budget carries in QUEUE_SECONDS.
-    :param class_messages_max: messages that may wait in one class.
-    :param signer: signs every frame; None: the swarm has no keys.
-    :param budget: None: everything leaves at once.
-    :param compressor: None: batches leave as they are.
-    :param linger_ns: by class, how long after a frame the next one waits for company.
-    :ivar route: makes the frames of a batch; by default a single one.
+    :param robot: this robot's id.
+    :param swarm: hash of this robot's swarm name.
+    :param incarnation: incarnation of this boot.
+    :param nonce: nonce of this boot.
+    :param frame_bytes_max: maximum batch size.
+    :param counters: counters to update; shared with the guard.
+    :param class_bytes_max: maximum bytes queued per class, so that a slow radio cannot exhaust
+        memory and classes do not compete for space. A budget lowers it to what can be sent in
+        QUEUE_SECONDS.
+    :param class_messages_max: maximum number of messages queued per class.
+    :param signer: signs every frame; None if the swarm has no keys.
+    :param budget: byte budget; None sends everything immediately.
+    :param compressor: batch compressor; None disables compression.
+    :param linger_ns: per class, how long after a frame the next one waits for more messages.
+    :ivar route: builds the frames of a batch; by default a single frame.
     """
 
     def __init__(
@@ -180,10 +180,10 @@ class Outbox(Generic[MessageT]):
         self.route: Route = lambda kind, batch, to, _: [framer.frame(kind, to, batch)]
         self._codec = codec
         self._compressor = compressor
-        # Batches below this are not looked at.
+        # Smaller batches are not compressed.
         self._compress_min = _NEVER if compressor is None else compressor.bytes_min
         self._bytes_max = {c: batch_bytes_max(c, frame_bytes_max) for c in TrafficClass}
-        # A batch of more than one message has no more than this, as sent.
+        # Maximum wire size of a batch with more than one message.
         self._together = dict(self._bytes_max)
         self._class_bytes_max = dict.fromkeys(TrafficClass, class_bytes_max)
         if budget is not None:
@@ -193,17 +193,17 @@ class Outbox(Generic[MessageT]):
                 self._class_bytes_max[c] = min(class_bytes_max, max(queue_bytes, bytes_max))
         self._class_messages_max = class_messages_max
         self._linger_ns = {c: ns for c, ns in (linger_ns or {}).items() if ns > 0}
-        # Under a budget: what would leave next, until something is offered to the class, and by how
-        # much batches of the class shrink at least.
+        # With a budget: each class's next pack, cached until a message is offered, and its minimum
+        # compression ratio.
         self._ready: dict[TrafficClass, _Pack] = {}
         self._shrinks = dict.fromkeys(TrafficClass, 1)
-        # When a frame of these classes last left.
+        # Time at which each lingering class last sent a frame.
         self._left_ns: dict[TrafficClass, int] = {}
-        # Insertion order is the order of leaving; a key of our own stands for 'no key'.
+        # Messages are sent in insertion order; those without a key get a unique placeholder.
         self._queues: dict[TrafficClass, dict[object, _Waiting]] = {c: {} for c in TrafficClass}
         self._waiting_bytes = dict.fromkeys(TrafficClass, 0)
         self._waiting = 0
-        # When what waits is to be looked at again; None: nothing waits, or only for `flush`.
+        # Time at which to check the queues again; None if they are empty or only wait for `flush`.
         self.due_ns: int | None = None
 
     def offer(
@@ -217,13 +217,13 @@ class Outbox(Generic[MessageT]):
         """
         Queue a message.
 
-        :param to: receivers; empty: every robot.
-        :param key: a later message with an equal key, in the same class and not yet sent, takes
-            the place of this one (the newest belief about a subject is the one that counts).
-        :param format_: that brought the kind of message; what is newer than the first has frames
-            of its own, which robots that do not know it leave alone. Or DIRECT.
-        :returns: whether it will leave.
-        :raises EncodeError: the message breaks the bounds that every robot checks.
+        :param to: receivers; empty means all robots.
+        :param key: while this message is queued, a later one with an equal key in the same class
+            replaces it (for example, a newer belief about a subject).
+        :param format_: the format that introduced the message kind, or DIRECT. Formats after the
+            first use separate frames, which robots that do not support them ignore.
+        :returns: whether the message was queued, or why not.
+        :raises EncodeError: the message exceeds the bounds that every robot checks.
         """
         data = self._codec.encode(message, () if format_ == DIRECT else to)
         count = self.classes[traffic_class]
@@ -256,24 +256,24 @@ class Outbox(Generic[MessageT]):
         return _REPLACED
 
     def waiting(self, traffic_class: TrafficClass) -> int:
-        """Return how many messages of a class have not left yet."""
+        """Return the number of queued messages of a class."""
         return len(self._queues[traffic_class])
 
     def waiting_bytes(self, traffic_class: TrafficClass) -> int:
-        """Return the bytes of these messages."""
+        """Return the size in bytes of a class's queued messages."""
         return self._waiting_bytes[traffic_class]
 
     def pressure(self, traffic_class: TrafficClass, now_ns: int) -> float:
         """
-        Return how hard it presses that a class gets too few bytes: 0.0 not at all, to 1.0.
+        Return the backpressure on a class, from 0.0 (none) to 1.0.
 
-        Whoever sends something again and again should stretch its period by it, and whoever makes
-        messages should make fewer.
+        Periodic senders should lengthen their period accordingly, and producers should create fewer
+        messages.
         """
         return 0.0 if self.budget is None else self.budget.pressure(traffic_class, now_ns)
 
     def traffic(self, now_ns: int) -> tuple[ClassTraffic, ...]:
-        """Return the counts of every class, in their order."""
+        """Return the counters of all classes, in class order."""
         return tuple(
             ClassTraffic(
                 traffic_class=traffic_class,
@@ -293,14 +293,14 @@ class Outbox(Generic[MessageT]):
 
     def flush(self, now_ns: int = 0, held: Collection[TrafficClass] = ()) -> list[Frame]:
         """
-        Return what may leave now, as frames in the order of their classes.
+        Return the frames that may be sent now, in class order.
 
-        What may not leave yet stays; `due_ns` says when to ask again.
+        Other messages stay queued; `due_ns` is the time to call again.
 
-        :param now_ns: used only where there is a budget, or a class lingers.
+        :param now_ns: current time; used only with a budget or a lingering class.
         :param held: classes that have to wait.
         """
-        # Asked several times in each step, and mostly for nothing.
+        # Fast path: this is called several times per step, usually with empty queues.
         if not self._waiting:
             return []
         if self.budget is not None:
@@ -318,7 +318,7 @@ class Outbox(Generic[MessageT]):
     def _flush_within(
         self, budget: Budget, now_ns: int, held: Collection[TrafficClass]
     ) -> list[Frame]:
-        """Return the frames that the budget lets leave."""
+        """Return the frames that fit in the budget."""
         frames: list[Frame] = []
         self.due_ns = None
         costs = {
@@ -339,7 +339,7 @@ class Outbox(Generic[MessageT]):
         return frames
 
     def _next_cost(self, traffic_class: TrafficClass) -> int:
-        """Return what the next frame of a class takes on the network; it is made ready for it."""
+        """Prepare the next frame of a class and return its size on the network."""
         pack = self._ready.get(traffic_class)
         if pack is None:
             pack = self._ready[traffic_class] = self._make_ready(traffic_class)
@@ -351,7 +351,7 @@ class Outbox(Generic[MessageT]):
         )
 
     def _make_ready(self, traffic_class: TrafficClass) -> _Pack:
-        """Return as much as makes a frame of the size that the budget wants, compressed."""
+        """Return a pack that fills the budget's target frame size after compression."""
         wanted, bytes_max = self._together[traffic_class], self._bytes_max[traffic_class]
         while True:
             shrink = self._shrinks[traffic_class]
@@ -362,19 +362,19 @@ class Outbox(Generic[MessageT]):
                 self._shrinks[traffic_class] = shrink // 2
                 continue
             if shrink < SHRINK_MAX and pack.size > wanted * shrink // 2 and 2 * size < wanted:
-                # There would have been room for twice as much.
+                # Twice as much would have fit.
                 self._shrinks[traffic_class] = shrink * 2
             return pack
 
     def _seal(self, traffic_class: TrafficClass, pack: _Pack) -> bytes:
-        """Return the batch that is made of a pack, compressed where that gains."""
+        """Return the batch for a pack, compressed if that is worthwhile."""
         batch = self._codec.join(pack.parts)
         if len(batch) >= self._compress_min and self._compressor is not None:
             return self._compressor.compress(traffic_class, batch)
         return batch
 
     def _lingers(self, traffic_class: TrafficClass, now_ns: int) -> bool:
-        """Return whether a class waits for more to go with it."""
+        """Return whether a class is waiting for more messages to batch."""
         linger_ns = self._linger_ns.get(traffic_class)
         if linger_ns is None or traffic_class not in self._left_ns:
             return False
@@ -391,9 +391,9 @@ class Outbox(Generic[MessageT]):
 
     def _pack(self, traffic_class: TrafficClass, room: int) -> _Pack:
         """
-        Return what goes into the next frame of a class, which has something that waits.
+        Select the messages for the next frame of a class whose queue is not empty.
 
-        :param room: most bytes of a batch of several messages.
+        :param room: maximum size of a batch with several messages.
         """
         room -= HEADER_BYTES
         count_max = self._codec.limits.batch_messages_max
@@ -413,7 +413,7 @@ class Outbox(Generic[MessageT]):
                 # A receiver gets its messages in order.
                 break
             length = len(waiting.data)
-            # The first one goes, whatever its size.
+            # Always include the first message, whatever its size.
             if parts and (size + length > room or len(parts) == count_max):
                 break
             size += length

@@ -1,13 +1,13 @@
 """
-Large batches in pieces that need no IP fragmentation (docs/wire.md, "Pieces").
+Splitting of large batches into pieces that need no IP fragmentation (docs/wire.md, "Pieces").
 
 A *lane* carries the batches of one traffic class to one peer, in order. The receiver acknowledges
 selectively, and a piece counts as lost once a later one has arrived (RACK, RFC 8985). A timeout
 sends a single piece as a probe, at growing intervals. A lane that gets no answer discards its
 batches: the protocols tolerate the loss of any message.
 
-A datagram carries a *run* of consecutive pieces. Runs grow while the path loses nothing, and go
-back to one piece at the first loss.
+A datagram carries a *run* of consecutive pieces. Runs grow while nothing is lost, and reset to one
+piece at the first loss.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import TrafficClass
 
 PIECE_BYTES_MIN = 256
-# Most bytes that a `BatchPiece` takes in a batch beside its data.
+# Maximum overhead of a `BatchPiece` in a batch, excluding its data.
 PIECE_OVERHEAD_BYTES = 48
-# Batches of one lane that may be incomplete at the receiver.
+# Maximum number of incomplete batches per lane at the receiver.
 BATCHES_MAX = 32
-# Unacknowledged pieces of one lane; with long runs, this many runs instead.
+# Maximum unacknowledged pieces per lane; with long runs, the limit is in runs instead.
 WINDOW_PIECES, WINDOW_RUNS = 32, 8
 RUN_GROWTH = 4
 TIMEOUT_NS_MIN, TIMEOUT_NS_MAX = 15_000_000, 1_000_000_000
-# Consecutive timeouts after which the sender backs off, and after which it gives up.
+# Consecutive timeouts after which the sender backs off, and after which it discards its batches.
 BACKOFF_TIMEOUTS, TIMEOUTS_MAX = 3, 10
 # How long runs stay short after a loss; doubled whenever a longer run is lost.
 HOLD_NS_MIN, HOLD_NS_MAX = 1_000_000_000, 64_000_000_000
@@ -44,11 +44,12 @@ class BatchPiece:
     """
     Consecutive pieces of one batch.
 
-    :param number: of the batch in its lane.
-    :param behind: how many earlier batches the sender still holds. Older ones will never come.
-    :param size: bytes of the whole batch, with its signature.
+    :param number: number of the batch in its lane.
+    :param behind: number of earlier batches that the sender still holds; older ones will never
+        arrive.
+    :param size: size of the whole batch in bytes, including its signature.
     :param piece_bytes: size of each piece but the last.
-    :param index: of the first piece in `data`.
+    :param index: index of the first piece in `data`.
     :param stamp_us: the sender's clock.
     """
 
@@ -64,11 +65,11 @@ class BatchPiece:
 @value
 class PieceAck:
     """
-    The pieces of one lane that have arrived.
+    Acknowledgement of the pieces received on one lane.
 
-    :param number: all earlier batches are complete.
-    :param masks: of that batch and the following ones, a bit for each piece; little-endian.
-    :param stamp_us: the newest stamp that has arrived.
+    :param number: the first incomplete batch; all earlier ones are complete.
+    :param masks: little-endian bitmaps of received pieces, for that batch and the following ones.
+    :param stamp_us: the newest timestamp received.
     """
 
     traffic_class: TrafficClass
@@ -95,10 +96,11 @@ class OutgoingLane:
     """
     The sending end of a lane.
 
-    :param number: of the first batch. It must differ between boots, which an ack does not name.
-    :param run_max: most pieces in one datagram.
-    :param queue_bytes_max: batches beyond it are dropped.
-    :ivar due_ns: when `take` has something to do, unless the lane is empty.
+    :param number: number of the first batch. It must differ between boots, because acks do not
+        identify the boot.
+    :param run_max: maximum number of pieces per datagram.
+    :param queue_bytes_max: maximum queue size; further batches are dropped.
+    :ivar due_ns: when `take` is next due, unless the lane is empty.
     """
 
     def __init__(self, number: int, piece_bytes: int, run_max: int, queue_bytes_max: int) -> None:
@@ -144,7 +146,7 @@ class OutgoingLane:
         """
         Return the datagrams to send now.
 
-        :param lossy: the link is known to lose datagrams, so runs have one piece.
+        :param lossy: whether the link is known to lose datagrams, which limits runs to one piece.
         """
         if lossy:
             self._run = 1
@@ -186,7 +188,7 @@ class OutgoingLane:
             grow |= size > self._run * self._piece_bytes
         if grow and now_ns >= self._grow_from_ns:
             self._run = min(self._run * RUN_GROWTH, self._run_max)
-        # Half a round trip allows for datagrams that overtake each other.
+        # Allow half a round trip for reordered datagrams.
         self._mark_lost(self._arrived_us - self._round_trip_ns // 2000, now_ns)
         self._timeouts = self.due_ns = 0
         self._start_timer(now_ns)
@@ -248,7 +250,7 @@ class IncomingLane:
     """
     The receiving end of a lane. It holds at most BATCHES_MAX batches.
 
-    :param bytes_max: largest batch, with its signature.
+    :param bytes_max: maximum batch size, including the signature.
     """
 
     def __init__(self, traffic_class: TrafficClass, bytes_max: int) -> None:
@@ -290,7 +292,7 @@ class IncomingLane:
         return batches
 
     def ack(self) -> PieceAck:
-        """Return the acknowledgement of all that has arrived."""
+        """Return the acknowledgement of all received pieces."""
         masks = [
             self._assemblies[number].mask if number in self._assemblies else 0
             for number in range(self._next, max(self._assemblies, default=-1) + 1)

@@ -1,4 +1,4 @@
-"""The last step before the carrier: counts every copy of a frame, and keeps them in a budget."""
+"""The last stage before the carrier: counts every copy of a frame and enforces the radio budget."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ _MTU = 1_500
 
 class Radio:
     """
-    What one robot puts on the air.
+    Accounting and rate limiting of one robot's transmissions.
 
-    :param budget: None: everything leaves at once.
+    :param budget: byte budget; None sends everything immediately.
     :param listeners: returns how many robots get a copy of a frame that is not direct.
-    :ivar held: classes whose frames wait for the budget. No more of them should be made.
-    :ivar due_ns: when the next of these may leave; None: nothing waits.
+    :ivar held: classes whose frames are waiting for the budget; callers should not build more.
+    :ivar due_ns: when the next held frame may be sent; None if there is none.
     """
 
     def __init__(self, budget: Budget | None, listeners: Callable[[], int]) -> None:
@@ -30,11 +30,11 @@ class Radio:
         self._queues: tuple[deque[Frame], ...] = tuple(deque() for _ in TrafficClass)
 
     def waiting_bytes(self, traffic_class: TrafficClass) -> int:
-        """Return the bytes of all copies that wait in a class."""
+        """Return the size in bytes of all queued copies of a class."""
         return sum(self._cost(frame)[1] for frame in self._queues[traffic_class])
 
     def release(self, frames: list[Frame], now_ns: int) -> list[Frame]:
-        """Return those of the new and the waiting frames that may leave, and count them."""
+        """Count and return the new and queued frames that may be sent now."""
         if self.budget is not None:
             frames = self._within(self.budget, frames, now_ns)
         for frame in frames:

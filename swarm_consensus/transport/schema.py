@@ -1,10 +1,9 @@
 """
-From the type hints of a frozen dataclass to its form on the wire.
+Derivation of a frozen dataclass's wire format from its type hints.
 
-A dataclass travels as the array of its fields, in the order in which they are declared. For each
-one a msgspec struct with the same fields carries the bounds, so that the check of a peer's bytes
-runs in C and before memory is taken; hints that could not be bounded are refused when the codec is
-built, not when a message arrives.
+A dataclass is encoded as an array of its fields in declaration order. A matching msgspec struct
+carries the bounds, so a peer's bytes are validated in C before memory is allocated. Hints that
+cannot be bounded are rejected when the codec is built, not when a message arrives.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ import msgspec
 from swarm_consensus.protocols.bounds import Bounds, Kinds
 from swarm_consensus.protocols.values import is_immutable, value
 
-# Replaces what stands in a field by what goes on the wire, or the other way round; None: it stays.
+# Converts a field value to or from its wire value; None leaves it unchanged.
 Change = Callable[[Any], Any] | None
 
 _FINITE = msgspec.Meta(ge=-sys.float_info.max, le=sys.float_info.max)
@@ -32,14 +31,14 @@ _NONE = Bounds()
 @value
 class Limits:
     """
-    Common bounds; a field that needs another one says so with `protocols.bounds.Bounds`.
+    Default bounds; a field can override them with `protocols.bounds.Bounds`.
 
     :param integer_max: largest int; the smallest is 0.
-    :param text_characters_max: most characters of a str (up to 4 bytes each in UTF-8).
-    :param bytes_max: most bytes of a bytes field.
-    :param items_max: most items of a tuple.
-    :param batch_messages_max: most messages in one batch.
-    :param receivers_max: most receivers named by one message.
+    :param text_characters_max: maximum length of a str in characters (up to 4 bytes each in UTF-8).
+    :param bytes_max: maximum length of a bytes field.
+    :param items_max: maximum length of a tuple.
+    :param batch_messages_max: maximum number of messages per batch.
+    :param receivers_max: maximum number of receivers per message.
     """
 
     integer_max: int = 2**63 - 1
@@ -53,12 +52,12 @@ class Limits:
 @value
 class Schema:
     """
-    The wire form of one dataclass.
+    The wire format of one dataclass.
 
     :param struct: array-like msgspec struct with the same field names, holding the bounds.
     :param flatten: turns an instance of the dataclass into the tuple of its wire values.
-    :param restore: turns an instance of the struct into one of the dataclass; raises what that
-        raises where it asks for more than the bounds.
+    :param restore: converts a struct instance to the dataclass; errors from the dataclass's own
+        validation propagate.
     """
 
     struct: type[msgspec.Struct]
@@ -68,7 +67,7 @@ class Schema:
 
 @value
 class _Column:
-    """The wire form of one field, as the type for msgspec and the ways there and back."""
+    """The wire format of one field: its msgspec type and the conversions in both directions."""
 
     wire: Any
     flatten: Change = None
@@ -76,7 +75,7 @@ class _Column:
 
 
 class _Optional:
-    """Flattens what may be None."""
+    """A conversion that passes None through unchanged."""
 
     def __init__(self, inside: Callable[[Any], Any]) -> None:
         self.inside = inside
@@ -86,7 +85,7 @@ class _Optional:
 
 
 class SchemaBuilder:
-    """Derives schemas, each dataclass once."""
+    """Builder that derives and caches the schema of each dataclass."""
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
@@ -98,7 +97,7 @@ class SchemaBuilder:
         """
         Return the schema of a dataclass.
 
-        :raises TypeError: where a hint has no bounded form on the wire; names the field.
+        :raises TypeError: a hint has no bounded wire format; the message names the field.
         """
         if cls in self._done:
             return self._done[cls]
@@ -183,7 +182,7 @@ class SchemaBuilder:
         )
 
     def _one_of(self, kinds: Kinds, hint: Any, path: str) -> _Column:
-        """Return the form of a field that holds one of several dataclasses: number, fields."""
+        """Return the wire format of a union of dataclasses: a tag number, then the fields."""
         numbers = dict(kinds.table)
         classes = {cls: number for number, cls in kinds.table}
         if not len(numbers) == len(classes) == len(kinds.table):
@@ -233,12 +232,12 @@ class SchemaBuilder:
 
 
 def _each(change: Change) -> Change:
-    """Return what changes every item of a tuple."""
+    """Return a conversion that applies `change` to every item of a tuple."""
     return None if change is None else lambda values: tuple(map(change, values))
 
 
 def _in_turn(changes: list[Change]) -> Change:
-    """Return what changes each item of a tuple in its own way."""
+    """Return a conversion that applies a separate change to each item of a tuple."""
     if not any(changes):
         return None
     return lambda values: tuple(
@@ -260,7 +259,7 @@ def bounded(hint: Any, meta: msgspec.Meta) -> Any:
 
 
 def _integer_range(minimum: int, maximum: int) -> msgspec.Meta:
-    # msgspec takes bounds only from the range of int64, and holds uint64 above it by itself.
+    # msgspec only accepts bounds within int64, and enforces the uint64 limit itself.
     ge = None if minimum < -(2**63) else minimum
     le = None if maximum > 2**63 - 1 else maximum
     return msgspec.Meta(ge=ge, le=le)
@@ -271,14 +270,14 @@ def _length(bounds: Bounds, common: int) -> msgspec.Meta:
 
 
 def _flatten_fields(names: list[str], changes: list[Change]) -> Callable[[Any], Any]:
-    """Return the function from an instance to its wire values; in C where no field is nested."""
+    """Return the converter from an instance to its wire values; in C if no field is nested."""
     if len(names) > 1 and not any(changes):
         return attrgetter(*names)
     return _written_out('({})', names, changes, {})
 
 
 def _restore_fields(cls: type, names: list[str], changes: list[Change]) -> Callable[[Any], Any]:
-    """Return the function from the struct to an instance."""
+    """Return the converter from the struct to an instance."""
     return _written_out('cls({})', names, changes, {'cls': cls})
 
 
@@ -286,13 +285,13 @@ def _written_out(
     form: str, names: list[str], changes: list[Change], known: dict[str, Any]
 ) -> Callable[[Any], Any]:
     """
-    Return a function of an object that gathers its fields.
+    Generate a function that collects the fields of an object.
 
-    It is written out, as dataclasses write out their __init__: a loop over the fields takes four
-    times as long, and this happens to each command and message on its way.
+    The code is generated like the __init__ of a dataclass: a loop over the fields is four times
+    slower, and this runs for every command and message.
 
-    :param form: what is made of them, such as '({})'.
-    :param known: names that stand in it.
+    :param form: template of the returned expression, such as '({})'.
+    :param known: names used in the template.
     """
     known = dict(known)
     parts = []
@@ -305,6 +304,6 @@ def _written_out(
             known[f'change_{name}'] = change
             part = f'change_{name}({part})'
         parts.append(f'{part}, ')
-    # The names are those of fields, which are identifiers.
+    # The names are field names, so they are valid identifiers.
     exec(f'def gather(given): return {form.format("".join(parts))}', known)  # noqa: S102
     return known['gather']  # type: ignore[no-any-return]

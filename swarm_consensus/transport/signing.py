@@ -1,11 +1,10 @@
 """
 Signatures of frames: Ed25519 (RFC 8032) over every field of the header and the batch.
 
-Where a swarm has keys every frame of every class is signed, so nobody can speak for a robot whose
-key he does not have, and what a robot said can be shown to others: two frames that contradict each
-other convict their sender. Evidence that others pass on (protocols/fusion) is signed by its origin
-as well, apart from the frame that carries it. What is signed is written field by field in
-docs/wire.md, for robots in other languages.
+In a swarm with keys, every frame of every class is signed. A robot cannot be impersonated without
+its key, and its frames serve as proof: two contradictory frames show that their sender is faulty.
+Relayed evidence (protocols/fusion) is also signed by its origin, separately from the carrying
+frame. docs/wire.md lists the signed fields for implementations in other languages.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ SIGNATURE_BYTES = 64
 PUBLIC_KEY_BYTES = 32
 SEED_BYTES = 32
 
-# Says for what the key was used, so that a signature of anything else is never one of a frame.
+# Domain separation tag, so that a signature of other data is never valid for a frame.
 _TAG = b'swarm_consensus/frame/1'
 _ITEM_TAG = b'swarm_consensus/item/1'
 # Version, class, swarm, length of the sender.
@@ -46,7 +45,7 @@ _Number = Annotated[int, UNSIGNED_64]
 @value
 class SignedFrame:
     """
-    A frame of the class AGREEMENT that a message can carry, to be shown as a proof.
+    An AGREEMENT frame embedded in a message as proof.
 
     The fields are those of the header, then the batch and its signature.
     """
@@ -64,7 +63,7 @@ class SignedFrame:
 
     @classmethod
     def of(cls, frame: Frame) -> SignedFrame:
-        """Return a frame in the form in which a message carries it."""
+        """Convert a frame to its embedded form."""
         header = frame.header
         return cls(
             header.version,
@@ -97,9 +96,9 @@ class SignedFrame:
 
 def signed_bytes(header: FrameHeader, batch: bytes) -> bytes:
     """
-    Return what the signature of a frame is made of; different frames give different bytes.
+    Return the bytes that a frame's signature covers; they are unique per frame.
 
-    :raises ValueError: a header that does not fit the types of msg/Frame.msg.
+    :raises ValueError: the header does not fit the types of msg/Frame.msg.
     """
     sender, to = header.sender.encode(), header.to.encode()
     try:
@@ -120,10 +119,10 @@ def signed_bytes(header: FrameHeader, batch: bytes) -> bytes:
 
 def signed_item_bytes(swarm: int, item: Item) -> bytes:
     """
-    Return what the signature of an item is made of: all of it but the time that it has travelled.
+    Return the bytes that an item's signature covers: everything but its travel time.
 
     :param swarm: hash of the name of the swarm.
-    :raises ValueError: numbers that do not fit.
+    :raises ValueError: a number is out of range.
     """
     origin, topic = item.origin.encode(), item.topic.encode()
     try:
@@ -143,10 +142,10 @@ def signed_item_bytes(swarm: int, item: Item) -> bytes:
 
 class Signer:
     """
-    Signs the frames of one robot, and what others are to pass on for it.
+    Signer of one robot's frames, and of the items that others relay for it.
 
     :param seed: private key of the robot (RFC 8032, 5.1.5), 32 bytes.
-    :raises ValueError: a seed of another length.
+    :raises ValueError: the seed has the wrong length.
     """
 
     def __init__(self, seed: bytes) -> None:
@@ -162,16 +161,16 @@ class Signer:
         return self._key.sign(signed_bytes(header, batch))
 
     def sign_item(self, swarm: int, item: Item) -> bytes:
-        """Return the signature of an item, 64 bytes; that in it is not looked at."""
+        """Return the 64-byte signature of an item, ignoring its existing signature."""
         return self._key.sign(signed_item_bytes(swarm, item))
 
 
 class Verifier:
     """
-    Tells frames that a robot has signed from all others.
+    Verifier of the signatures of frames and items.
 
-    :param public_keys: 32 bytes of each robot of the swarm.
-    :raises ValueError: a key of another length.
+    :param public_keys: 32-byte public key of each robot of the swarm.
+    :raises ValueError: a key has the wrong length.
     """
 
     def __init__(self, public_keys: Mapping[str, bytes]) -> None:
@@ -185,9 +184,9 @@ class Verifier:
 
     def signed(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
         """
-        Return whether the robot that a frame names as its sender has signed all of it.
+        Return whether a frame has a valid signature from its named sender.
 
-        Never raises, whatever a peer has sent. False also for a robot whose key is not known.
+        This never raises on a peer's data. It returns False if the sender's key is unknown.
         """
         try:
             return self._verify(header.sender, signature, signed_bytes(header, batch))
@@ -195,7 +194,7 @@ class Verifier:
             return False
 
     def signed_item(self, swarm: int, item: Item) -> bool:
-        """Return whether the robot that an item names as its origin has signed it; never raises."""
+        """Return whether an item has a valid signature from its named origin; never raises."""
         try:
             return self._verify(item.origin, item.signature, signed_item_bytes(swarm, item))
         except ValueError:
@@ -212,6 +211,6 @@ class Verifier:
         return True
 
     def holds(self, proof: SignedFrame) -> bool:
-        """Return whether the sender of a frame that somebody shows has signed it."""
+        """Return whether a frame presented as proof was signed by its sender."""
         frame = proof.frame
         return self.signed(frame.header, frame.batch, frame.signature)

@@ -1,11 +1,11 @@
 """
 The common coin: Cachin, Kursawe and Shoup, "Random oracles in Constantinople" (2000), section 4.3.
 
-Every coin has a name, and the name a point of the group. A robot's share is that point times its
-share of the secret, with a proof that it is (Chaum and Pedersen 1992). Of f + 1 shares anybody
-makes the point times the secret itself, whose hash is the side; of f shares nobody can tell it.
-Any f + 1 shares give the same side, and a robot has but one share of a coin, so nothing that liars
-do or leave out moves it. Byte by byte in docs/wire.md.
+Each coin has a name, which maps to a point of the group. A robot's share is that point times its
+share of the secret, with a proof of correctness (Chaum and Pedersen 1992). Any f + 1 shares yield
+the point times the secret, whose hash is the outcome; f shares reveal nothing. All sets of f + 1
+shares give the same outcome and each robot has only one valid share, so liars cannot influence it.
+docs/wire.md gives the byte layout.
 """
 
 from __future__ import annotations
@@ -16,22 +16,22 @@ import hashlib
 from swarm_consensus.transport import curve
 from swarm_consensus.transport.keys import Keys
 
-# A point, and the challenge and the answer of its proof.
+# A point, plus the challenge and response of its proof.
 SHARE_BYTES = curve.POINT_BYTES + 2 * curve.SCALAR_BYTES
 
 _TAG_POINT = b'swarm_consensus/coin/1/point'
 _TAG_NONCE = b'swarm_consensus/coin/1/nonce'
 _TAG_PROOF = b'swarm_consensus/coin/1/proof'
 _TAG_VALUE = b'swarm_consensus/coin/1/value'
-# Points of names that are kept, because several shares of one coin come one after another.
+# Size of the cache of name points; several shares of one coin arrive in succession.
 _POINTS_MAX = 256
 
 
 class ThresholdCoin:
     """
-    The coin of one robot: the port `protocols.agreement.coin.CommonCoin`.
+    One robot's implementation of the port `protocols.agreement.coin.CommonCoin`.
 
-    :ivar threshold: shares that show the side: f + 1.
+    :ivar threshold: number of shares that reveal the outcome, f + 1.
     """
 
     def __init__(self, keys: Keys) -> None:
@@ -43,11 +43,11 @@ class ThresholdCoin:
         self._points: dict[bytes, bytes] = {}
 
     def share(self, name: bytes) -> bytes:
-        """Return this robot's share of the coin of a name, 96 bytes; always the same ones."""
+        """Return this robot's deterministic 96-byte share of the named coin."""
         point = self._point(name)
         share = curve.times(point, self._secret)
-        # Of a number that is used for two proofs the secret could be told. This one is made of the
-        # secret and the name, so it needs no good source of chance on the robot.
+        # Reusing a nonce in two proofs would reveal the secret. Deriving it from the secret and the
+        # name avoids the need for a good random source.
         nonce = curve.hash_to_scalar(_TAG_NONCE, curve.scalar_bytes(self._secret), name)
         challenge = _challenge(
             name,
@@ -60,7 +60,7 @@ class ThresholdCoin:
         return share + curve.scalar_bytes(challenge) + curve.scalar_bytes(answer)
 
     def valid(self, name: bytes, robot: str, share: bytes) -> bool:
-        """Return whether that is the share of a robot. Never raises on what a peer sent."""
+        """Return whether `share` is the robot's valid share; never raises on a peer's data."""
         public = self._share_points.get(robot)
         if public is None or len(share) != SHARE_BYTES:
             return False
@@ -80,10 +80,10 @@ class ThresholdCoin:
 
     def value(self, name: bytes, shares: Mapping[str, bytes]) -> int:
         """
-        Return the side, 0 or 1; the same from any shares.
+        Return the outcome, 0 or 1, which is the same for any set of valid shares.
 
-        :param shares: at least `threshold` ones by robot, each of them `valid`.
-        :raises ValueError: there are too few, or bytes among them are no share at all.
+        :param shares: at least `threshold` shares, by robot, each checked with `valid`.
+        :raises ValueError: there are too few shares, or one is malformed.
         """
         if len(shares) < self.threshold:
             raise ValueError(
@@ -117,5 +117,5 @@ class ThresholdCoin:
 
 
 def _challenge(name: bytes, *points: bytes) -> int:
-    """Return the challenge of a proof: made of all that it is about, so nobody can choose it."""
+    """Return a proof's challenge, a hash of all its inputs so that it cannot be chosen."""
     return curve.hash_to_scalar(_TAG_PROOF, name, *points)

@@ -1,7 +1,7 @@
 """
-The picture of a swarm for people: what is made of what the robots tell, and how it looks as text.
+Human-readable snapshots of a swarm, built from the robots' reports and rendered as text.
 
-Rules of this room: values in, values out; no ROS, no clock (whoever tells and looks says when it
-is), no thread, no file. Everything told here was said by somebody else, so it is bounded, and never
-trusted to be consistent: what contradicts itself is shown as such.
+Package rules: values in, values out; no ROS, clock (callers pass the time), thread or file. All
+input comes from other processes, so it is bounded and never assumed to be consistent;
+contradictions are displayed as such.
 """

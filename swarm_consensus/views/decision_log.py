@@ -1,4 +1,4 @@
-"""The log of decisions: what several robots tell of one decision is one line."""
+"""The decision log, which merges several robots' reports of one decision into one line."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ class _Entry:
 
 
 class DecisionLog:
-    """The newest `LINES_MAX` decisions, in the order of their times."""
+    """The newest `LINES_MAX` decisions, in time order."""
 
     def __init__(self) -> None:
         self._entries: OrderedDict[tuple[object, ...], _Entry] = OrderedDict()
-        # Robots tell again what their log holds when they boot; what was forgotten stays so.
+        # Robots republish their log at boot; ignore decisions that were already evicted.
         self._forgotten_index = 0
 
     def tell(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
-        Take in a decision as a robot publishes it.
+        Add a decision published by a robot.
 
-        :param time_ns: when the robot learned of it, ns of its clock.
+        :param time_ns: when the robot learned of it, in ns on its own clock.
         """
         committed = decision.level is Level.COMMITTED and decision.index > 0
         if committed and decision.index <= self._forgotten_index:
@@ -42,7 +42,7 @@ class DecisionLog:
         elif decision.level is Level.AGREED and decision.status.answered:
             key = (decision.level, decision.subject, decision.revision)
         else:
-            # Answers at the level fused are each robot's own, and so is that there is none.
+            # Fused decisions and reports of no decision are specific to each robot.
             key = (robot, decision.level, decision.subject, decision.revision, decision.status)
             self._entries.pop(key, None)
         entry = self._entries.get(key)
@@ -63,7 +63,7 @@ class DecisionLog:
             known_by.setdefault(_line(number, entry.decision), set()).update(entry.known_by)
         lines = []
         for number, entry in reversed(tuple(enumerate(entries))):
-            # Of several robots that say the same, the last one has the line.
+            # If several robots report the same, the last report provides the line.
             robots = known_by.pop(_line(number, entry.decision), None)
             if robots is not None:
                 lines.append(_shown(entry, robots))
@@ -71,10 +71,10 @@ class DecisionLog:
 
 
 def _line(number: int, decision: Decision) -> tuple[object, ...]:
-    """Return what entries have in common that are one line: why there is no answer."""
+    """Return the key that merges undecided entries with the same reason into one line."""
     if decision.status.answered:
         return (number,)
-    # What is in brackets one robot knows and another one does not.
+    # Details in parentheses differ between robots.
     reason = re.sub(r' \([^()]*\)', '', decision.reason)
     return decision.subject, decision.level, decision.status, reason
 

@@ -24,8 +24,8 @@ class StageStatus:
     """
     One diagnostic status of a stage of perception.
 
-    :param node: its full name, with the leading slash.
-    :param values: by key; nodes of older releases do not report the recent results.
+    :param node: full name of the node, with the leading slash.
+    :param values: values by key; nodes of older releases do not report recent results.
     """
 
     node: str
@@ -43,7 +43,7 @@ class Detectors:
         self._statuses: dict[tuple[str, str], tuple[StageStatus, float]] = {}
 
     def add(self, status: StageStatus, now_s: float) -> None:
-        """Take in a status."""
+        """Add a status."""
         if len(self._statuses) >= STATUSES_MAX:
             self._statuses.clear()
         self._statuses[status.node, status.stage] = status, now_s
@@ -52,7 +52,8 @@ class Detectors:
         """
         Return the detectors of these robots.
 
-        :param namespaces: by robot. Another swarm may have robots with the same names.
+        :param namespaces: namespace of each robot; another swarm may have robots with the same
+            names.
         """
         by_robot: dict[str, list[tuple[StageStatus, float]]] = {}
         for status, received_s in self._statuses.values():
@@ -73,7 +74,7 @@ class Detectors:
 
 
 def _follows(status: StageStatus, detector: StageStatus) -> bool:
-    """Return whether a stage of the same robot works on the results of a detector."""
+    """Return whether a stage of the same robot consumes a detector's results."""
     return status.stage == TRACKS or (status.stage == PLACES and status.node == detector.node)
 
 

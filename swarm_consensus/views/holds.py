@@ -7,9 +7,9 @@ from collections.abc import Mapping
 
 def hold_alarms(reasons: Mapping[str, str]) -> tuple[str, ...]:
     """
-    Return one line for each reason, with the robots that it holds.
+    Return one line per reason, listing the robots that it holds.
 
-    :param reasons: by robot; '': the robot may move.
+    :param reasons: reason by robot; '' if the robot may move.
     """
     robots: dict[str, list[str]] = {}
     for robot, reason in sorted(reasons.items()):

@@ -1,4 +1,4 @@
-"""Who hears whom, and which robots are together; from what the robots say of each other."""
+"""Connectivity and partitions of a swarm, derived from the robots' reports about their peers."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from types import MappingProxyType
 from swarm_consensus.runtime.events import RobotStatus
 from swarm_consensus.views.values import Hearing, Link, LinkRow
 
-# hears[a] holds the robots whose frames a receives. Who is no key is not heard here: what it hears
-# is not known.
+# hears[a] is the set of robots whose frames a receives. A robot without an entry has no fresh
+# status, so its set is unknown.
 Hears = Mapping[str, Collection[str]]
 _NO_PEERS: Hears = MappingProxyType({})
 
@@ -21,7 +21,7 @@ def heard_peers(status: RobotStatus, deaf_ns: int) -> set[str]:
 
 
 def quiet_peers(status: RobotStatus) -> set[str]:
-    """Return the living peers from which a robot expects no frames, because frames are direct."""
+    """Return the live peers from which a robot expects no frames, because frames are direct."""
     if status.radio is None or not status.radio.direct:
         return set()
     linked = {link.robot for link in status.radio.links}
@@ -30,9 +30,9 @@ def quiet_peers(status: RobotStatus) -> set[str]:
 
 def links(robots: Collection[str], hears: Hears, quiet: Hears = _NO_PEERS) -> tuple[Link, ...]:
     """
-    Return the links that are known of: those with an end that is heard here.
+    Return the known links: those with a fresh status from at least one end.
 
-    Where one end is silent, what the other one hears says it alone.
+    If one end is silent, the other end's report alone determines the link.
 
     :param quiet: `quiet_peers` by robot. The link to such a peer is unknown while it is silent.
     """
@@ -53,16 +53,16 @@ def parts(
     robots: Collection[str], hears: Hears, quiet: Hears = _NO_PEERS
 ) -> tuple[tuple[tuple[str, ...], ...], tuple[str, ...]]:
     """
-    Return which robots are together, and who is out of reach.
+    Return the partitions of the swarm and the unreachable robots.
 
-    A link that works one way does not join: what is said over it cannot be answered.
+    A one-way link does not join partitions, because its messages cannot be answered.
 
     :param quiet: as for `links`.
-    :returns: (parts, out of reach); largest part first, in each the order of the names.
+    :returns: (partitions, unreachable robots); largest partition first, each sorted by name.
     """
     known = links(robots, hears, quiet)
     pairs = [(link.first, link.second) for link in known if link.hearing is Hearing.BOTH]
-    # If neither a robot nor any of its neighbours is heard here, only membership can place it.
+    # If neither a robot nor any neighbour has a fresh status, only membership data can place it.
     unplaced = {*robots} - {*hears} - {end for link in known for end in (link.first, link.second)}
     pairs += [(one, other) for one, peers in quiet.items() for other in peers if other in unplaced]
     part_of = {robot: {robot} for robot in robots}
@@ -87,7 +87,7 @@ def link_rows(statuses: Mapping[str, RobotStatus], hears: Hears) -> tuple[LinkRo
             link.loss_out,
             None if link.round_trip_ns is None else link.round_trip_ns / 1e9,
             link.lag,
-            # The figures of a silent link are old, however good they look.
+            # The statistics of a silent link are stale, even if they look good.
             link.problem or ('' if link.robot in hears[robot] else 'not heard'),
         )
         for robot, status in sorted(statuses.items())

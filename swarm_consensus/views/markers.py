@@ -1,8 +1,8 @@
 """
-The picture of a swarm as markers in space, for RViz and Foxglove: plain values, one each.
+A swarm snapshot as 3D markers for RViz and Foxglove, one plain value per marker.
 
-Who looks has the whole picture in one list; markers are told apart by layer and key. Colours are
-those of the dashboard, but for labels: robots that believe the same have one colour there.
+One list holds the whole snapshot; layer and key identify a marker. Colours match the dashboard,
+except for labels: robots with the same belief share a colour.
 """
 
 from __future__ import annotations
@@ -18,40 +18,40 @@ from swarm_consensus.views.places import Place, places
 from swarm_consensus.views.text import headline, plain
 from swarm_consensus.views.values import Hearing, RobotRow, Snapshot, Subject, TaskLine
 
-# Of more robots only links that are wrong are drawn.
+# With more robots, only faulty links are drawn.
 LINKS_DRAWN_ROBOTS_MAX = 40
-# What people can take in; swarm top and the dashboard have all of it.
+# Limits for readability; swarm top and the dashboard show everything.
 BELIEFS_SHOWN = 6
 SUBJECTS_SHOWN = 12
 TASKS_SHOWN = 200
 OBJECTS_SHOWN = 300
 TEXT_CHARACTERS_MAX = 80
 RING_POINTS = 48
-# In a dashed line, drawn and left out together.
+# Number of dashes in a dashed line.
 DASHES = 8
 
 LAYERS = (
     *('headline', 'robots', 'leader', 'names', 'links', 'parts', 'beliefs', 'answers', 'tasks'),
     'objects',
 )
-# Statuses in which robots may be at work on a task, and those in which nothing comes any more.
+# Statuses in which robots may be working on a task, and final statuses.
 HELD = frozenset({'AWARDED', 'STARTED', 'STOPPING'})
 ENDED = frozenset({'DONE', 'FAILED', 'CANCELLED', 'EXPIRED'})
 
 
 class Shape(Enum):
-    """What a marker is; the sizes and points that count are those of visualization_msgs/Marker."""
+    """The type of a marker; sizes and points are used as in visualization_msgs/Marker."""
 
     CUBE = 'cube'
     CYLINDER = 'cylinder'
-    LINES = 'lines'  # each two points are a line
+    LINES = 'lines'  # each pair of points is a line
     STRIP = 'strip'  # each point is joined to the next one
-    TEXT = 'text'  # faces the viewer; as high as the z of its size
+    TEXT = 'text'  # faces the viewer; the z of its size is the height
 
 
 @value
 class Color:
-    """Shares from 0 to 1."""
+    """An RGBA colour with components from 0 to 1."""
 
     red: float
     green: float
@@ -59,7 +59,7 @@ class Color:
     alpha: float = 1.0
 
     def faded(self, alpha: float) -> Color:
-        """Return the same colour, as opaque as asked."""
+        """Return the same colour with the given opacity."""
         return Color(self.red, self.green, self.blue, alpha)
 
 
@@ -69,7 +69,7 @@ AMBER = Color(0.83, 0.65, 0.17)
 RED = Color(1.0, 0.42, 0.37)
 GREY = Color(0.61, 0.60, 0.58)
 WHITE = Color(0.93, 0.92, 0.91)
-# Okabe and Ito's, which people of any colour vision tell apart; more labels begin anew.
+# The colour-blind safe palette of Okabe and Ito; it repeats for further labels.
 LABELS = (
     Color(0.34, 0.71, 0.91),
     Color(0.90, 0.62, 0.0),
@@ -86,13 +86,13 @@ _TASKS = {'OPEN': WHITE, 'AWARDED': AMBER, 'STARTED': BLUE, 'STOPPING': RED}
 @value
 class Marker:
     """
-    One thing to draw.
+    One marker to draw.
 
-    :param layer: one of `LAYERS`; what people switch on and off.
-    :param key: what it is of, in the layer; no other marker there has the same.
-    :param at: its middle, m; of lines, where their points count from.
-    :param size_m: width, depth and height; of lines the first is their width.
-    :param points: of lines, m.
+    :param layer: one of `LAYERS`, which users can toggle.
+    :param key: unique identifier within the layer.
+    :param at: centre in m; for lines, the origin of their points.
+    :param size_m: width, depth and height; for lines, the first value is the line width.
+    :param points: points of a line, in m.
     """
 
     layer: str
@@ -112,18 +112,18 @@ def markers(
     moved: Mapping[str, Place] = MappingProxyType({}),
 ) -> tuple[Marker, ...]:
     """
-    Return all that there is to draw, in the order of `LAYERS`.
+    Return all markers of a snapshot, in the order of `LAYERS`.
 
-    :param known: where robots are; the others stand on circles.
-    :param size_m: diameter of a robot, after which all else is sized; more than 0.
-    :param moved: how far robots have come since they began, wherever that was.
+    :param known: known robot positions; other robots are placed on circles.
+    :param size_m: robot diameter, which scales everything else; must be positive.
+    :param moved: displacement of each robot from its unknown start position.
     """
     at = places(snapshot, known, 4.0 * size_m, moved)
     return tuple(_Drawing(snapshot, at, size_m).all())
 
 
 def _words(text: str) -> str:
-    """Return a text of somebody else's as one that can be shown, and not too long for that."""
+    """Sanitize and truncate untrusted text for display."""
     shown = plain(text)
     if len(shown) > TEXT_CHARACTERS_MAX:
         shown = shown[: TEXT_CHARACTERS_MAX - 1] + '\N{HORIZONTAL ELLIPSIS}'
@@ -131,7 +131,7 @@ def _words(text: str) -> str:
 
 
 def label_color(subject: Subject, choice: str) -> Color:
-    """Return the colour of a label of a subject; of what is none of them, white."""
+    """Return the colour of a subject's label, or white for an unknown label."""
     if choice not in subject.labels:
         return WHITE
     return LABELS[subject.labels.index(choice) % len(LABELS)]
@@ -176,7 +176,7 @@ class _Drawing:
         return Marker(layer, key, shape, (0.0, 0.0, 0.0), size, color, tuple(points))
 
     def _corner(self) -> tuple[float, float]:
-        """Return the largest x and y that a robot stands at."""
+        """Return the largest x and y of any robot."""
         return (
             max((x for x, _, _ in self._at.values()), default=0.0),
             max((y for _, y, _ in self._at.values()), default=0.0),
@@ -232,7 +232,7 @@ class _Drawing:
             color = WHITE if row.heard else GREY
             yield self._text('names', (row.robot,), at, '\n'.join(lines), color)
 
-    # -- who hears whom ----------------------------------------------------------------------------
+    # -- connectivity ------------------------------------------------------------------------------
 
     def _links(self) -> Iterator[Marker]:
         few = len(self._at) <= LINKS_DRAWN_ROBOTS_MAX
@@ -252,7 +252,7 @@ class _Drawing:
             yield self._lines('links', ('one way',), one_way, AMBER, Shape.LINES)
 
     def _parts(self) -> Iterator[Marker]:
-        """Where not all are together: a ring around each part, with whether it has a quorum."""
+        """Yield a ring around each partition with its quorum status, if the swarm is split."""
         snapshot = self._snapshot
         if len(snapshot.parts) <= 1 and not snapshot.out_of_reach:
             return
@@ -281,10 +281,10 @@ class _Drawing:
         below = (x, y - radius - self._size, z)
         yield self._text('parts', ('text', *key), below, text, color)
 
-    # -- what is believed and decided --------------------------------------------------------------
+    # -- beliefs and decisions ---------------------------------------------------------------------
 
     def _beliefs(self) -> Iterator[Marker]:
-        """Beside each robot a bar for each belief, as high as it is sure, and what it is below."""
+        """Yield a confidence bar per belief next to each robot, with a caption below."""
         wide = 0.25 * self._size
         shown: dict[str, list[str]] = {}
         for subject in self._snapshot.subjects:
@@ -318,7 +318,7 @@ class _Drawing:
                 yield self._text('beliefs', ('text', robot), at, '\n'.join(lines), WHITE, 0.7)
 
     def _answers(self) -> Iterator[Marker]:
-        """To the right of all: what the swarm has decided, a line for each subject."""
+        """Yield the swarm's decisions, one line per subject, to the right of all robots."""
         answered = [each for each in self._snapshot.subjects if each.answer is not None]
         x, y = self._corner()
         x += 8.0 * self._size
@@ -365,7 +365,7 @@ class _Drawing:
             yield self._lines('tasks', ('held',), held, BLUE, Shape.LINES)
 
     def _objects(self) -> Iterator[Marker]:
-        """The things that the robots know of, as large as they are, and where they are going."""
+        """Yield the known objects at their true size, with their velocities."""
         ways: list[Place] = []
         for each in self._snapshot.objects[:OBJECTS_SHOWN]:
             if not all(map(math.isfinite, (*each.place_m, *each.size_m, *each.velocity_mps))):
@@ -387,7 +387,7 @@ class _Drawing:
 
 
 def _object_color(label: str) -> Color:
-    """Return the colour of a label: the same at all times, whatever else is there."""
+    """Return a stable colour for a label, independent of the other labels."""
     return LABELS[zlib.crc32(label.encode()) % len(LABELS)] if label else WHITE
 
 
@@ -397,7 +397,7 @@ def _task_words(task: TaskLine) -> str:
 
 
 def _dashed(begin: Place, end: Place) -> list[Place]:
-    """Return the ends of the dashes of a line."""
+    """Return the endpoints of the dashes of a line."""
 
     def along(share: float) -> Place:
         return (

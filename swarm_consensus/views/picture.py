@@ -1,4 +1,4 @@
-"""The picture of one swarm: told what its robots publish, it says at any moment how all stands."""
+"""Aggregates the reports published by one swarm's robots and produces snapshots on demand."""
 
 from __future__ import annotations
 
@@ -44,12 +44,13 @@ class _Robot:
 
 class Picture:
     """
-    Of one swarm. Times are nanoseconds of one monotonic clock of the caller's.
+    The aggregated state of one swarm. Times are nanoseconds on the caller's monotonic clock.
 
-    :param stale_ns: a robot whose newest status is older is not heard; more than its status_period.
-    :param deaf_ns: silence after which one robot does not hear another one; more than some
+    :param stale_ns: status age above which a robot counts as not heard; must exceed its
+        status_period.
+    :param deaf_ns: silence after which a robot counts as not hearing a peer; must exceed several
         presence_periods.
-    :param belief_age_max_ns: older beliefs are shown, and count no more.
+    :param belief_age_max_ns: age above which a belief is still shown but no longer counted.
     """
 
     def __init__(
@@ -65,7 +66,7 @@ class Picture:
         self.clear()
 
     def clear(self) -> None:
-        """Forget everything: another swarm is looked at."""
+        """Discard all state, in order to watch another swarm."""
         self._robots.clear()
         self._subjects = Subjects(self._belief_age_max_ns)
         self._log = DecisionLog()
@@ -73,13 +74,13 @@ class Picture:
         self._objects: tuple[ObjectLine, ...] = ()
         self._odd_beliefs = 0
 
-    # -- what is told ------------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def tell_status(self, status: RobotStatus, now_ns: int, stamp_ns: int | None = None) -> None:
         """
-        Take in a status; of an earlier boot than is known it changes nothing.
+        Add a status; one from an earlier boot is ignored.
 
-        :param stamp_ns: when it was made, on the robot's clock; None: now. Rates use this time,
+        :param stamp_ns: creation time on the robot's clock; None means now. Rates use this time,
             because a latched status is already old when it arrives.
         """
         stamp_ns = now_ns if stamp_ns is None else stamp_ns
@@ -94,7 +95,7 @@ class Picture:
             self.tell_radio(status.robot, status.incarnation, status.radio, stamp_ns)
 
     def tell_radio(self, name: str, incarnation: int, radio: RadioStatus, stamp_ns: int) -> bool:
-        """Take in a radio status; return False if the newest status is not of the same boot."""
+        """Add a radio status; return False if the newest status is from another boot."""
         robot = self._robots.get(name)
         if robot is None or robot.status.incarnation != incarnation:
             return False
@@ -104,9 +105,9 @@ class Picture:
 
     def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
-        Take in a decision.
+        Add a decision.
 
-        :param time_ns: when the robot learned of it, ns of its own clock.
+        :param time_ns: when the robot learned of it, in ns on its own clock.
         """
         self._log.tell(robot, decision, time_ns)
         if decision.status.answered:
@@ -121,26 +122,26 @@ class Picture:
         log_likelihood: Sequence[float],
         now_ns: int,
     ) -> None:
-        """Take in what a robot's sensors say; what is no belief is counted."""
+        """Add a robot's belief; invalid beliefs are only counted."""
         if not self._subjects.tell_belief(
             robot, subject, labels, labels_hash, log_likelihood, now_ns
         ):
             self._odd_beliefs += 1
 
     def tell_work(self, work: Work) -> None:
-        """Take in the tasks and missions that a robot has told."""
+        """Store the tasks and missions reported by a robot."""
         self._work = work
 
     def tell_objects(self, objects: tuple[ObjectLine, ...]) -> None:
-        """Take in the map of objects that a robot has told."""
+        """Store the object map reported by a robot."""
         self._objects = objects
 
-    # -- how it looks ------------------------------------------------------------------------------
+    # -- snapshots ---------------------------------------------------------------------------------
 
     def look(
         self, now_ns: int, other_swarms: Sequence[str] = (), detectors: Sequence[DetectorRow] = ()
     ) -> Snapshot:
-        """Return how all stands."""
+        """Return a snapshot of the swarm."""
         heard = {
             name: robot.status
             for name, robot in self._robots.items()
@@ -164,7 +165,7 @@ class Picture:
             )
             for name in sorted({*self._robots, *peers})
         )
-        # Who has said farewell is neither cut off nor down.
+        # A robot that has left is neither partitioned nor down.
         there = [row.robot for row in rows if row.heard or row.state != 'left']
         hears = {name: heard_peers(status, self._deaf_ns) for name, status in heard.items()}
         quiet = {name: quiet_peers(status) for name, status in heard.items()}
@@ -218,7 +219,7 @@ class Picture:
             doubted = any(not peer.alive for peer in said)
             state = 'suspect' if doubted else 'alive'
         else:
-            # What counts for more is the later state (SWIM, 4.2).
+            # The later state takes precedence (SWIM, 4.2).
             state = max(states).name.lower() if states else 'unknown'
         part = ''
         for status in heard.values():
@@ -266,7 +267,7 @@ class Picture:
         )
 
     def _alarms(self, heard: Mapping[str, RobotStatus]) -> list[str]:
-        """Return what should not be, of the robots that are heard."""
+        """Return the alarms for the robots with a fresh status."""
         found = []
         leaders: dict[int, set[str]] = {}
         digests: dict[int, dict[str, list[str]]] = {}
@@ -274,7 +275,7 @@ class Picture:
         for name, status in sorted(heard.items()):
             if status.leader:
                 leaders.setdefault(status.term, set()).add(status.leader)
-            # At 0 nothing is applied; a robot that lost its log has none to compare.
+            # Skip robots that have applied nothing or lost their log: they have nothing to compare.
             if status.applied_index and not status.lost:
                 logs = digests.setdefault(status.applied_index, {})
                 logs.setdefault(status.applied_digest, []).append(name)

@@ -1,4 +1,4 @@
-"""Where robots stand in a drawing: where they say that they are, else on circles by parts."""
+"""Robot positions for drawing: as reported, or else on one circle per partition."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ Place = tuple[float, float, float]
 
 def circles(groups: Sequence[Collection[str]], spacing_m: float) -> dict[str, Place]:
     """
-    Return places on circles, one for each group, side by side along x, all centred at y = 0.
+    Return positions on one circle per group, side by side along x and centred at y = 0.
 
-    :param spacing_m: between neighbours on a circle, and between circles.
+    :param spacing_m: distance between neighbours on a circle, and between circles.
     """
     found: dict[str, Place] = {}
     x = 0.0
     for group in groups:
         radius = 0.0
         if len(group) > 1:
-            # So that the chord between neighbours is the spacing.
+            # Choose the radius so that the chord between neighbours equals the spacing.
             radius = spacing_m / (2.0 * math.sin(math.pi / len(group)))
         x += radius
         for number, robot in enumerate(group):
-            # The first one on top, and on clockwise, as people read a clock.
+            # Start at the top and continue clockwise.
             angle = math.pi / 2.0 - 2.0 * math.pi * number / len(group)
             found[robot] = (x + radius * math.cos(angle), radius * math.sin(angle), 0.0)
         x += radius + 2.0 * spacing_m
@@ -41,13 +41,13 @@ def places(
     moved: Mapping[str, Place] = MappingProxyType({}),
 ) -> dict[str, Place]:
     """
-    Return where each robot of a picture is to be drawn.
+    Return the drawing position of each robot in a snapshot.
 
-    :param known: places of robots; those that are missing here stand on circles, one for each part
-        and one for who is out of reach, below those that are known.
-    :param spacing_m: between neighbours on a circle.
-    :param moved: how far robots have come since they began, of which nobody knows where that was:
-        they are drawn as if it had been their place on the circle.
+    :param known: known robot positions. Other robots are placed below them on circles, one per
+        partition and one for unreachable robots.
+    :param spacing_m: distance between neighbours on a circle.
+    :param moved: displacement of each robot from its unknown start position, added to its position
+        on the circle.
     """
     found = {row.robot: known[row.robot] for row in snapshot.robots if row.robot in known}
     missing = [
@@ -60,7 +60,7 @@ def places(
     left, top = 0.0, 0.0
     if found:
         left = min(x for x, _, _ in found.values())
-        # Below everybody: the highest of the circles is a spacing under the lowest that is known.
+        # Place the circles below the lowest known robot, with a gap.
         highest = max(y for _, y, _ in on_circles.values())
         top = min(y for _, y, _ in found.values()) - 2.0 * spacing_m - highest
     for robot, (x, y, z) in on_circles.items():

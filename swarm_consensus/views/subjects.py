@@ -1,4 +1,4 @@
-"""The subjects of a swarm: who believes what, and which decision each robot says is in force."""
+"""The subjects of a swarm, with each robot's belief and current decision."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.transport.hashes import labels_hash
 from swarm_consensus.views.values import Answer, BeliefRow, Subject
 
 SECOND = 1_000_000_000
-# What is shown; subjects that were told of last stay.
+# Display limits; the most recently reported subjects are kept.
 SUBJECTS_MAX = 200
 LABELS_MAX = 1_000
 
@@ -35,9 +35,9 @@ class _Told:
 
 class Subjects:
     """
-    Told the beliefs and decisions of all robots.
+    The collected beliefs and decisions of all robots.
 
-    :param belief_age_max_ns: older beliefs are shown, and count no more.
+    :param belief_age_max_ns: age above which a belief is still shown but no longer counted.
     """
 
     def __init__(self, belief_age_max_ns: int) -> None:
@@ -64,10 +64,10 @@ class Subjects:
         now_ns: int,
     ) -> bool:
         """
-        Take in what a robot believes.
+        Add a robot's belief.
 
-        :param labels: may be empty; then `told_hash` says which.
-        :returns: whether it is a belief at all: finite numbers, as many as labels.
+        :param labels: the labels; if empty, `told_hash` identifies them.
+        :returns: whether the belief is valid: one finite number per label.
         """
         if not log_likelihood or not all(math.isfinite(each) for each in log_likelihood):
             return False
@@ -84,7 +84,7 @@ class Subjects:
         return True
 
     def tell_answer(self, robot: str, decision: Decision) -> None:
-        """Take in a decision that names an answer; an older one than is known changes nothing."""
+        """Add a decision that has an answer; one older than the known one is ignored."""
         answers = self._of(decision.subject).answers
         known = answers.get(robot)
         if known is None or _order(known) <= _order(decision):
@@ -92,7 +92,7 @@ class Subjects:
 
     def look(self, heard: Collection[str], now_ns: int) -> tuple[Subject, ...]:
         """
-        Return how the subjects stand, in order of their names.
+        Return the state of all subjects, sorted by name.
 
         :param heard: robots whose status is fresh.
         """
@@ -102,7 +102,7 @@ class Subjects:
         )
 
     def _look(self, subject: str, told: _Told, heard: Collection[str], now_ns: int) -> Subject:
-        # Of robots that do not agree on the labels those that are more are shown.
+        # If robots disagree on the labels, show the most common label list.
         robots = Counter(belief.labels_hash for belief in told.beliefs.values())
         newest = max(
             told.beliefs.values(),
@@ -117,7 +117,7 @@ class Subjects:
                 newest.labels_hash, tuple(f'#{number}' for number in range(size))
             )
             for robot, belief in sorted(told.beliefs.items()):
-                # Beliefs over other labels do not mix.
+                # Beliefs over different labels cannot be combined.
                 if belief.labels_hash != newest.labels_hash or len(belief.log_likelihood) != size:
                     continue
                 values = np.array(belief.log_likelihood)
@@ -145,7 +145,7 @@ class Subjects:
             pooled = fuse('log_linear', np.array(counted), np.ones(len(counted)))
             together = tuple(pooled.tolist())
         answers = {robot: told.answers[robot] for robot in sorted(told.answers)}
-        # Before robots that are not heard: what these say may be of yesterday.
+        # Prefer robots with a fresh status; the others' answers may be outdated.
         foremost = max(
             answers, key=lambda robot: (robot in heard, _order(answers[robot])), default=None
         )
@@ -162,7 +162,7 @@ class Subjects:
 
 
 def _common(choices: Sequence[str]) -> str:
-    """Return what more than half of the robots believe; '': there is no such label."""
+    """Return the label that more than half of the robots believe, or '' if there is none."""
     ((choice, count),) = Counter(choices).most_common(1) or (('', 0),)
     return choice if 2 * count > len(choices) else ''
 

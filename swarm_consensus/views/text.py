@@ -1,4 +1,4 @@
-"""The picture of a swarm as text, for a terminal: tables of rich."""
+"""Terminal rendering of a swarm snapshot as rich tables."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.views.values import (
     Work,
 )
 
-# What fits a terminal; the dashboard has all of it.
+# Row limits for a terminal; the dashboard shows everything.
 DECISIONS_SHOWN = 10
 SUBJECTS_SHOWN = 12
 WORK_SHOWN = 10
@@ -31,7 +31,7 @@ LINKS_SHOWN = 6
 DETECTORS_SHOWN = 10
 NO_ROBOT = 'no robot is heard on a swarm_status topic'
 _STYLES = {'alive': 'green', 'suspect': 'yellow', 'dead': 'red', 'left': 'dim', 'unknown': 'dim'}
-# The worst first.
+# Ordered from worst to best.
 _DETECTOR_STYLES = {
     DetectorState.FAILED: 'red',
     DetectorState.WARNING: 'yellow',
@@ -43,9 +43,9 @@ _BAR = 12
 
 def plain(text: str) -> str:
     """
-    Return a text that somebody else chose, so that it is only a text to a terminal.
+    Sanitize untrusted text for terminal output.
 
-    What would move the cursor or change colours or titles is shown as what it is not.
+    Control characters that could move the cursor or change colours or titles are replaced.
     """
     return ''.join(char if char.isprintable() else '\N{REPLACEMENT CHARACTER}' for char in text)
 
@@ -54,7 +54,7 @@ def _text(text: str, style: str = '') -> Text:
     return Text(plain(text), style)
 
 
-# Columns with sentences in them, which go on in the next line where there is no room.
+# Columns with long text, which wraps when space is short.
 _LONG = ('sees', 'sends', 'status', 'reason', 'problem', 'detects')
 
 
@@ -73,7 +73,7 @@ def _amount(value: float) -> str:
 
 
 def headline(snapshot: Snapshot) -> str:
-    """Return how the swarm stands, in a line."""
+    """Return a one-line summary of the swarm's state."""
     if not snapshot.swarm:
         return f'{NO_ROBOT} yet'
     heard = sum(row.heard for row in snapshot.robots)
@@ -88,7 +88,7 @@ def headline(snapshot: Snapshot) -> str:
 
 
 def network(snapshot: Snapshot) -> list[str]:
-    """Return who is together and who is not, in lines."""
+    """Return lines that describe partitions and broken links."""
     lines = []
     if len(snapshot.parts) > 1:
         groups = ' | '.join(' '.join(part) for part in snapshot.parts)
@@ -99,7 +99,7 @@ def network(snapshot: Snapshot) -> list[str]:
         (Hearing.NONE, 'do not hear each other'),
         (Hearing.ONE_WAY, 'hear each other one way'),
     ):
-        # Between parts it is said already, and out of reach nobody is heard.
+        # Skip links between partitions and to unreachable robots, which are already reported.
         pairs = [
             f'{link.first} {link.second}'
             for link in snapshot.links
@@ -134,7 +134,7 @@ def robots(rows: Iterable[RobotRow]) -> Table:
             str(row.term) if known else '',
             str(row.commit_index) if known else '',
             str(row.applied_index) if known else '',
-            # It gives way to the others, and takes one line in any case.
+            # This column shrinks in favour of the others and never wraps.
             Text(budget(row), no_wrap=True, overflow='ellipsis'),
             style='' if row.heard else 'dim',
         )
@@ -142,7 +142,7 @@ def robots(rows: Iterable[RobotRow]) -> Table:
 
 
 def sight(row: RobotRow) -> Text:
-    """Return whether a robot has evidence that counts, or why not, and where it stands alone."""
+    """Return whether a robot's evidence counts or why not, and where it dissents."""
     if row.blind:
         return _text(row.sees, 'red')
     if row.apart:
@@ -151,7 +151,7 @@ def sight(row: RobotRow) -> Text:
 
 
 def budget(row: RobotRow) -> str:
-    """Return what a robot sends, with each budget beside the figure that it limits."""
+    """Return a robot's send rates, each with the budget that limits it."""
     sends = row.sends
     if sends is None:
         return ''
@@ -161,7 +161,7 @@ def budget(row: RobotRow) -> str:
     if row.bytes_per_second:
         one_copy = _amount(sends.one_copy_bytes_per_second)
         text += f', one copy ~{one_copy} of {_amount(row.bytes_per_second)}'
-    # The line is cut at the edge of the terminal, so classes that wait come first.
+    # The line is truncated at the terminal edge, so list waiting classes first.
     classes = ', '.join(
         f'{use.name} {_amount(use.bytes_per_second)}{"!" if use.pressure > 0 else ""}'
         for use in sorted(row.classes, key=lambda use: -use.pressure)
@@ -187,7 +187,7 @@ def link_table(rows: Sequence[LinkRow]) -> Table:
 
 
 def detector_table(rows: Sequence[DetectorRow]) -> Table:
-    """Return the table of the detectors; if there are too many, of those with problems first."""
+    """Return the detector table; if it is truncated, detectors with problems come first."""
     title = 'detectors'
     if len(rows) > DETECTORS_SHOWN:
         title += f': the worst {DETECTORS_SHOWN} of {len(rows)}'
@@ -277,7 +277,7 @@ def decisions(snapshot: Snapshot) -> Table:
 
 
 def work(found: Work) -> list[RenderableType]:
-    """Return the tables of tasks and missions; none where there is nothing."""
+    """Return the tables of tasks and missions, omitting empty ones."""
     shown: list[RenderableType] = []
     if found.problem:
         shown.append(
@@ -310,7 +310,7 @@ def work(found: Work) -> list[RenderableType]:
 
 
 def objects(found: Sequence[ObjectLine]) -> Table:
-    """Return the table of the things that the robots know of."""
+    """Return the table of the objects known to the robots."""
     table = _table('objects', 'object', 'label', 'p', 'x, y, z', 'm/s', 'seen by')
     for each in found[:WORK_SHOWN]:
         speed = math.hypot(*each.velocity_mps)
@@ -328,7 +328,7 @@ def objects(found: Sequence[ObjectLine]) -> Table:
 
 
 def render(snapshot: Snapshot) -> RenderableType:
-    """Return the whole picture."""
+    """Render a whole snapshot."""
     good = snapshot.has_quorum and not snapshot.alarms
     shown: list[RenderableType] = [Text(headline(snapshot), 'bold green' if good else 'bold red')]
     shown += [_text(alarm, 'bold red') for alarm in snapshot.alarms]

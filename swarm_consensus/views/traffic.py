@@ -1,4 +1,4 @@
-"""How fast a robot sends, from the counters in its statuses."""
+"""Send rates of a robot, computed from the counters in its statuses."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.transport.outbox import ClassTraffic
 from swarm_consensus.views.values import ClassUse, SendRate
 
 SECOND = 1_000_000_000
-# Statuses that come at once with a change lie too near each other for a rate.
+# Minimum interval for a rate; statuses triggered by a change can arrive too close together.
 SPAN_MIN_NS = SECOND
 
 
@@ -44,18 +44,18 @@ class Rates:
         self._radio = _Meter()
 
     def tell(self, status: RobotStatus, stamp_ns: int) -> None:
-        """Take in the counters of a status."""
+        """Update the rates from the counters of a status."""
         header_bytes = wire_bytes(len(status.robot), 0, 0, 0)
         counts = {each.traffic_class.name: each.bytes for each in status.traffic}
         counts['one copy'] = sum(each.bytes + each.frames * header_bytes for each in status.traffic)
         self._frames.update(counts, stamp_ns)
 
     def tell_radio(self, radio: RadioStatus, stamp_ns: int) -> None:
-        """Take in the counters of a radio status."""
+        """Update the rates from the counters of a radio status."""
         self._radio.update({'sent': radio.sent_bytes}, stamp_ns)
 
     def sends(self, status: RobotStatus) -> SendRate | None:
-        """Return the total rates, given the newest status; None: not known yet."""
+        """Return the total rates for the newest status, or None if they are not known yet."""
         one_copy = self._frames.rates.get('one copy')
         if one_copy is None:
             return None
@@ -68,7 +68,7 @@ class Rates:
         return SendRate(self._radio.rates['sent'], False, status.radio.bytes_per_second, one_copy)
 
     def uses(self, traffic: Sequence[ClassTraffic]) -> tuple[ClassUse, ...]:
-        """Return what the robot sends, class by class, given its newest counters."""
+        """Return the robot's traffic per class, given its newest counters."""
         return tuple(
             ClassUse(
                 each.traffic_class.name.lower(),

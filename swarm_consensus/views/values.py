@@ -1,4 +1,4 @@
-"""What a picture of the swarm consists of, at one moment: frozen values, one type each."""
+"""The immutable value types that make up a swarm snapshot."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.protocols.values import value
 
 
 class Hearing(Enum):
-    """Which way frames of two robots get, as the robots say themselves."""
+    """The directions in which frames pass between two robots, according to their reports."""
 
     BOTH = 'both'
     ONE_WAY = 'one_way'
@@ -20,9 +20,9 @@ class Hearing(Enum):
 @value
 class Link:
     """
-    Two robots, of which at least one is heard here, and whether they hear each other.
+    The connectivity of two robots, at least one of which has a fresh status.
 
-    :param first: in order of the names, before `second`.
+    :param first: the robot whose name sorts before `second`.
     """
 
     first: str
@@ -33,13 +33,13 @@ class Link:
 @value
 class ClassUse:
     """
-    What a robot sends in one traffic class.
+    A robot's traffic in one traffic class.
 
-    :param bytes_per_second: of batches, over the last seconds; -1: not known yet.
-    :param waiting_bytes: for the byte budget.
-    :param pressure: 0: nothing waits; 1: something has, for 1 s without a break.
-    :param dropped: messages since its boot, that were refused.
-    :param coalesced: messages since its boot, in whose place newer ones were sent.
+    :param bytes_per_second: recent rate of batch bytes; -1 if not known yet.
+    :param waiting_bytes: bytes waiting for the byte budget.
+    :param pressure: backpressure, from 0 (nothing is waiting) to 1 (waiting continuously for 1 s).
+    :param dropped: number of messages refused since boot.
+    :param coalesced: number of messages replaced by newer ones since boot.
     """
 
     name: str
@@ -55,9 +55,10 @@ class SendRate:
     """
     The traffic of a robot over the last seconds, with all headers from IP upwards.
 
-    :param bytes_per_second: counting every copy of a frame.
-    :param estimated: the robot does not report that figure; it is derived from its frame counts.
-    :param budget: `radio_bytes_per_second`, which limits that figure; 0: none.
+    :param bytes_per_second: send rate, counting every copy of a frame.
+    :param estimated: whether that rate is derived from frame counts because the robot does not
+        report it.
+    :param budget: `radio_bytes_per_second`, which limits that rate; 0 means no limit.
     :param one_copy_bytes_per_second: an estimate, without signatures, that counts each frame once.
         `RobotRow.bytes_per_second` limits this figure.
     """
@@ -71,12 +72,12 @@ class SendRate:
 @value
 class LinkRow:
     """
-    A link as `robot` measures it. None: not measured.
+    A link as measured by `robot`; values are None if not measured.
 
-    :param loss_in: share of the peer's datagrams that did not reach the robot, 0..1.
-    :param loss_out: the same in the other direction.
+    :param loss_in: fraction of the peer's datagrams that did not reach the robot, 0..1.
+    :param loss_out: fraction of the robot's datagrams that did not reach the peer, 0..1.
     :param lag: log entries that the robot has applied and the peer has not.
-    :param problem: '' if no problem is known.
+    :param problem: description of the problem; '' if none is known.
     """
 
     robot: str
@@ -91,22 +92,22 @@ class LinkRow:
 @value
 class RobotRow:
     """
-    A robot. What it says of itself is its newest status, also where that is old.
+    The state of one robot; self-reported fields come from its newest status, even if stale.
 
     :param heard: whether its newest status is fresh.
-    :param age_s: of its newest status; -1: it was never heard here.
-    :param state: alive, suspect, dead, left or unknown: suspect where somebody who is heard says
-        so, and the last three only where it is not heard here itself.
-    :param role: of Raft; '' where it was never heard.
-    :param part: voter, learner or guest; '' where nobody who is heard knows.
-    :param bytes_per_second: its byte budget; 0: none.
-    :param refused_frames: that came from nobody it may believe, since its boot.
-    :param sees: whether its beliefs count, or in a few words why not (`runtime.sight.Sight.sees`);
-        '': it does not tell.
-    :param blind: that is something to mend.
-    :param apart: subjects on which it believes something else than most robots do.
-    :param admission: what is to be done as swarm.yaml and the log, or the files of robots, differ.
-    :param sends: None: not known yet.
+    :param age_s: age of its newest status; -1 if none was ever received.
+    :param state: alive, suspect, dead, left or unknown: suspect if a robot with a fresh status
+        reports so; the last three only if its own status is not fresh.
+    :param role: Raft role; '' if no status was ever received.
+    :param part: voter, learner or guest; '' if no fresh status reports it.
+    :param bytes_per_second: its byte budget; 0 means no limit.
+    :param refused_frames: number of frames rejected as invalid or untrusted since boot.
+    :param sees: whether its beliefs count, or a short reason why not (`runtime.sight.Sight.sees`);
+        '' if not reported.
+    :param blind: whether `sees` reports a problem that needs fixing.
+    :param apart: subjects on which its belief differs from the majority's.
+    :param admission: action required because swarm.yaml differs from the log or between robots.
+    :param sends: send rates; None if not known yet.
     :param problem: why it makes no progress, as reported by itself or by a peer.
     """
 
@@ -137,11 +138,12 @@ class RobotRow:
 @value
 class BeliefRow:
     """
-    What a robot's own sensors say of a subject.
+    A robot's own belief about a subject.
 
-    :param probabilities: of the labels of the subject, in their order, under a flat prior.
-    :param fresh: whether it is young enough to be counted in `Subject.together`.
-    :param apart: more than half of the fresh beliefs favour one label, and this is another.
+    :param probabilities: probability of each label of the subject, in label order, under a flat
+        prior.
+    :param fresh: whether it is recent enough to count in `Subject.together`.
+    :param apart: whether more than half of the fresh beliefs favour one other label.
     """
 
     robot: str
@@ -155,7 +157,7 @@ class BeliefRow:
 
 @value
 class Answer:
-    """What a robot gives as the decision in force of a subject."""
+    """The current decision on a subject, as reported by one robot."""
 
     robot: str
     choice: str
@@ -169,13 +171,13 @@ class Answer:
 @value
 class Subject:
     """
-    A subject with what is believed and what is decided.
+    A subject with its beliefs and decisions.
 
-    :param answers: of the robots, as each has published it last.
-    :param answer: of them the newest; None: nobody has one.
-    :param at_one: whether the robots that are heard and have an answer give the same choice.
-    :param together: the fresh beliefs as the product of their likelihoods, all robots counted
-        alike; the swarm's own fusion goes by the policy of the subject. Empty: there are none.
+    :param answers: the latest answer published by each robot.
+    :param answer: the newest of these answers; None if there is none.
+    :param at_one: whether all robots with a fresh status and an answer report the same choice.
+    :param together: equally weighted product of the fresh beliefs' likelihoods; empty if there are
+        none. The swarm's own fusion follows the subject's policy instead.
     """
 
     subject: str
@@ -190,10 +192,10 @@ class Subject:
 @value
 class DecisionLine:
     """
-    An entry of the log of decisions, the same one as several robots tell it.
+    An entry of the decision log, merged from the reports of several robots.
 
-    :param time_ns: when the first robot that told it here learned of it, ns of its clock.
-    :param known_by: robots that have told it.
+    :param time_ns: when the first reporting robot learned of it, in ns on its own clock.
+    :param known_by: robots that have reported it.
     """
 
     time_ns: int
@@ -215,10 +217,10 @@ class DecisionLine:
 @value
 class TaskLine:
     """
-    How a task stands at the robot that was asked.
+    The state of a task, according to the queried robot.
 
-    :param robots: that are at it, or had it last.
-    :param place_m: where it is to be done.
+    :param robots: robots that are working on it, or last did.
+    :param place_m: location of the task.
     """
 
     task: str
@@ -230,7 +232,7 @@ class TaskLine:
 
 @value
 class MissionLine:
-    """How a mission stands at the robot that was asked."""
+    """The state of a mission, according to the queried robot."""
 
     mission: str
     name: str
@@ -243,10 +245,10 @@ class MissionLine:
 @value
 class Work:
     """
-    Tasks and missions, as one robot has them.
+    Tasks and missions, as reported by one robot.
 
-    :param robot: that was asked; '': none was yet.
-    :param problem: why there is no newer answer; '': there is.
+    :param robot: the queried robot; '' if none has been queried yet.
+    :param problem: why there is no newer response; '' if it is up to date.
     """
 
     robot: str = ''
@@ -258,10 +260,10 @@ class Work:
 @value
 class ObjectLine:
     """
-    A thing in the map that all robots have together.
+    An object in the swarm's shared map.
 
-    :param probability: that it is there, and is what the label says.
-    :param size_m: along the axes of the frame; 0: not known.
+    :param probability: probability that the object exists and has this label.
+    :param size_m: extent along the axes of the frame; 0 if unknown.
     :param voters: robots that see it, or have seen it.
     """
 
@@ -288,11 +290,11 @@ class DetectorRow:
     """
     A detector of a robot.
 
-    :param node: its name without the namespace.
-    :param topic: of its images.
+    :param node: node name without the namespace.
+    :param topic: input image topic.
     :param problem: why the state is not `WORKING`.
-    :param rate_hz: images that it processes per second; None: no current figure.
-    :param detections: summary of its newest result; '': it reports none.
+    :param rate_hz: images processed per second; None if there is no current value.
+    :param detections: summary of its newest result; '' if it reports none.
     :param old_s: age of that result if it is out of date, else None.
     """
 
@@ -310,20 +312,21 @@ class DetectorRow:
 @value
 class Snapshot:
     """
-    The picture at one moment.
+    The state of a swarm at one moment.
 
-    :param swarm: '' while nobody was heard.
-    :param leader: who leads in the newest term that is heard of; '': nobody known.
-    :param has_quorum: whether anybody who is heard is in contact with a quorum.
+    :param swarm: swarm name; '' until a status is received.
+    :param leader: leader of the newest reported term; '' if unknown.
+    :param has_quorum: whether any robot with a fresh status is in contact with a quorum.
     :param quorum_size: voters needed to commit.
-    :param parts: robots that hear each other, directly or through others, largest part first; only
-        robots that are heard here, or that one of these hears.
-    :param out_of_reach: robots that neither we nor anybody we hear hears: cut off, or down.
-    :param alarms: what should not be, in words.
+    :param parts: partitions of directly or indirectly connected robots, largest first; they include
+        only robots with a fresh status and the peers that those hear.
+    :param out_of_reach: robots heard neither here nor by any robot with a fresh status: partitioned
+        or down.
+    :param alarms: descriptions of abnormal conditions.
     :param other_swarms: names of other swarms on the same domain.
-    :param objects: the map of objects, as the robot that was asked has it.
-    :param places: of the robots that tell it, in m.
-    :param stops: names of the stops that hold at robots which are heard.
+    :param objects: the object map of the queried robot.
+    :param places: positions of the robots that report one, in m.
+    :param stops: names of the active stops on robots with a fresh status.
     :param link_rows: the links that robots measure, worst first.
     :param legacy: robots that keep the swarm from using direct frames.
     """
@@ -352,9 +355,10 @@ class Snapshot:
     @property
     def to_ask(self) -> str:
         """
-        Return the robot to ask; '': nobody is heard.
+        Return the robot to query, or '' if no robot has a fresh status.
 
-        The leader where it is heard, else one with a quorum, else any: it can at least say why not.
+        Prefer the leader, then a robot with a quorum, then any robot, which can at least report the
+        problem.
         """
         best = max(
             (row for row in self.robots if row.heard),

@@ -1,5 +1,6 @@
 """
-Nodes that carry out tasks for the swarm, on the public client alone.
+Nodes that execute tasks for the swarm, using only the public client.
 
-What they decide is in protocols/task_execution; here it is called, and what comes of it told.
+Their decision logic is in protocols/task_execution; this package makes the ROS calls and reports
+the results.
 """

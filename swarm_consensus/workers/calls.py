@@ -1,8 +1,8 @@
 """
-Calls of what drives and works: a goal of an action, a request to a service.
+Calls to navigation and work servers: action goals and service requests.
 
-Each call tells once how it has ended. One that is given up is still followed: a goal that is
-accepted late would else be carried out with nobody knowing.
+Each call reports its end exactly once. An abandoned call is still tracked, because a goal that is
+accepted late would otherwise run unnoticed.
 """
 
 from __future__ import annotations
@@ -20,13 +20,14 @@ from rclpy.client import Client
 from swarm_consensus.nodes.action_client import goal_id
 from swarm_consensus.protocols.task_execution import CallEnd
 
-# A server that is away for so long is gone; discovery may lose it for a moment.
+# A server counts as gone after this long; discovery may lose it briefly.
 AWAY_S = 2.0
-# How long it may take to say whether it takes a goal.
+# Timeout for the server to accept or reject a goal.
 ANSWER_S = 10.0
-# A server that was restarted says that it does not know the goal when it is asked for the result.
+# Interval for repeating the result request, which reveals a restarted server that lost the goal.
 RENEW_S = 3.0
-# Each question stays open until the goal ends, so they become rarer: by this share of its age.
+# Result requests stay open until the goal ends, so the interval grows to this fraction of the
+# goal's age.
 RENEW_SHARE = 0.25
 
 Told = Callable[[CallEnd, str], object]
@@ -39,28 +40,28 @@ _ENDS = {
 
 
 class Call(Protocol):
-    """Something that was called and has not ended."""
+    """A call in progress."""
 
     @property
     def over(self) -> bool:
-        """Whether it has ended."""
+        """Whether the call has ended."""
 
     @property
     def served(self) -> bool:
-        """Whether its server is there."""
+        """Whether the server is available."""
 
     def cancel(self) -> None:
-        """Ask it to end; may be repeated."""
+        """Request cancellation; safe to call repeatedly."""
 
     def look(self) -> None:
-        """Find out whether it is still under way; to be called now and then."""
+        """Check whether the call is still in progress; call this periodically."""
 
 
 class Presence:
     """
-    Whether a server is there, as far as discovery knows.
+    The availability of a server according to discovery.
 
-    :param is_ready: of its client.
+    :param is_ready: the client's readiness check.
     """
 
     def __init__(self, is_ready: Callable[[], bool]) -> None:
@@ -69,7 +70,7 @@ class Presence:
 
     @property
     def there(self) -> bool:
-        """Return whether it was there a moment ago."""
+        """Return whether the server was available recently."""
         now_s = time.monotonic()
         if self._is_ready():
             self._seen_s = now_s
@@ -78,12 +79,12 @@ class Presence:
 
 class ActionCall:
     """
-    A goal from its sending to its end; made in the thread of the executor.
+    An action goal from sending to result; create it in the executor thread.
 
-    :param told: gets its end and the reason that the server gives.
-    :param feedback: gets each feedback message.
-    :ivar goal_id: the number of the goal.
-    :ivar error_code: of its result; 0: none.
+    :param told: called with the outcome and the server's reason.
+    :param feedback: called with each feedback message.
+    :ivar goal_id: id of the goal.
+    :ivar error_code: error code of the result; 0 if there is none.
     """
 
     def __init__(
@@ -112,7 +113,7 @@ class ActionCall:
 
     def cancel(self) -> None:
         self._cancelled = True
-        # By its id, as it may have been accepted without our knowing yet.
+        # Cancel by id, since the goal may be accepted before the response arrives.
         handle = self._handle or ClientGoalHandle(self._client, self._id, None)
         handle.cancel_goal_async()
 
@@ -145,7 +146,7 @@ class ActionCall:
 
     def _ended(self, future: Any) -> None:
         response = future.result()
-        # Jazzy and Kilted have it in NavigateToPose; other actions may, too.
+        # NavigateToPose has this field in Jazzy and Kilted; other actions may too.
         reason = getattr(response.result, 'error_msg', '')
         code = self.error_code = getattr(response.result, 'error_code', 0)
         if code:
@@ -160,9 +161,9 @@ class ActionCall:
 
 class ServiceCall:
     """
-    A request to a service. It cannot be cancelled; it ends with its answer.
+    A service request. It cannot be cancelled, and ends with its response.
 
-    An answer with `success: false`, as of std_srvs/Trigger, is a failure.
+    A response with `success: false`, as in std_srvs/Trigger, is a failure.
     """
 
     def __init__(self, client: Client, presence: Presence, request: Any, told: Told) -> None:

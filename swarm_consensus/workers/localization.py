@@ -1,4 +1,4 @@
-"""Where the robot is, by /tf and /tf_static."""
+"""Robot localization from /tf and /tf_static."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Located:
     """
-    Where a robot was, in the frame of the places.
+    The pose of a robot in the map frame.
 
-    :param stamp_ns: None if all transforms are static, which show neither motion nor rest.
+    :param stamp_ns: None if all transforms are static, so neither motion nor rest can be detected.
     :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
     """
 
@@ -35,12 +35,12 @@ class Located:
 
 class Localization:
     """
-    Follows one robot.
+    Tracker of one robot's pose.
 
-    :param robot: its name.
-    :param map_frame: of the places.
-    :param base_frame: of the robot; '': it is looked for.
-    :param age_ns: what is older says nothing any more.
+    :param robot: name of the robot.
+    :param map_frame: frame of the task positions.
+    :param base_frame: base frame of the robot; '' detects it automatically.
+    :param age_ns: maximum age of a usable transform.
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class Localization:
         )
 
     def find(self) -> Located | str:
-        """Return where the robot is, or why that is not known."""
+        """Return the robot's pose, or the reason why it is unknown."""
         chains = [self._buffer.above(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
         if chain is None:
@@ -88,7 +88,7 @@ class Localization:
             return f'a transform from {frames[0]} to {self._map} has no stamp'
         if stamp_ns != self._stamp_ns:
             self._stamp_ns, self._seen_ns = stamp_ns, now_ns
-        # A stamp from a clock that is ahead must age, too.
+        # A timestamp from a clock that runs ahead must also age.
         age_ns = now_ns - min(stamp_ns, self._seen_ns)
         if age_ns > self._age_ns:
             age_s = age_ns / 1e9
@@ -101,7 +101,7 @@ class Localization:
         if max(abs(x_m), abs(y_m)) > NUMBER_MAX:
             return f'the position {x_m:g}, {y_m:g} in {self._map} is beyond {NUMBER_MAX:g} m'
         if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
-            # Odometry that is missing, static or left at the identity measures nothing.
+            # Ignore odometry that is missing, static or left at the identity.
             smooth = x_m, y_m, yaw
         return Located(newest_ns, x_m, y_m, yaw, smooth)
 

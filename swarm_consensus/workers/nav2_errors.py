@@ -1,5 +1,5 @@
 """
-The error codes of Nav2 that are faults of the robot: another robot may well do the task.
+Nav2 error codes that indicate a robot fault, so another robot may still do the task.
 
 NavigateToPose returns the lowest code of the actions in its behaviour tree. The numbers are those
 of nav2_msgs/action in 1.3.12 (Jazzy), 1.4.2 (Kilted) and 1.5.1 (Lyrical). Each distribution only
@@ -31,7 +31,7 @@ ROBOT_FAULTS = {
     # Since Kilted.
     9001: 'NavigateToPose.FAILED_TO_LOAD_BEHAVIOR_TREE',
     9002: 'NavigateToPose.TF_ERROR',
-    # Since Lyrical: a server behind the behaviour tree is inactive or does not answer.
+    # Since Lyrical: a server used by the behaviour tree is inactive or does not respond.
     1: 'GOAL_REJECTED',
     2: 'SEND_GOAL_FAILURE',
     108: 'FollowPath.TIMEOUT',
@@ -43,7 +43,7 @@ REFUSED = 'it aborted at once; is another navigator active, or a transform or it
 
 def robot_fault(code: int, reason: str, had_feedback: bool, age_s: float) -> str:
     """
-    Return the fault of the robot for which a goal was aborted; '' if it counts against the task.
+    Return the robot fault that aborted a goal, or '' if it counts against the task.
 
     Jazzy and Kilted accept a goal that they cannot start, and may abort it with an empty result.
     """

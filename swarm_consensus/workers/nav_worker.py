@@ -1,9 +1,9 @@
 """
 nav_worker: offers its robot for the tasks of the swarm, and drives it to them with Nav2.
 
-It says where the robot is, sends it to the place of each task by the action `navigate_to_pose`, has
-the work done there that the parameter `works` names, and reports how that went. The robot takes
-tasks only while it knows where it is, has enough battery and a navigator that answers.
+It reports the robot's position, sends it to each task with the action `navigate_to_pose`, runs the
+work configured by the parameter `works` there, and reports the result. The robot accepts tasks only
+while it is localized, has enough battery and has a responsive navigator.
 """
 
 from __future__ import annotations
@@ -53,19 +53,19 @@ from swarm_consensus.workers.work_clients import WorkClients
 from swarm_consensus.workers.worker_validation import validate_worker
 
 SECOND = 1_000_000_000
-# While a task is carried out, and else.
+# Timer periods for task execution and for background checks.
 STEP_S, LOOK_S = 0.05, 0.5
-# How long a navigator may take to be found before the robot is taken to stand still.
+# Time to discover a navigator before the robot is assumed to be stationary.
 DISCOVERY_S = 3.0
-# Longest wait at the end for the robot to stop and its tasks to be handed back.
+# Maximum wait at shutdown for the robot to stop and hand back its tasks.
 LEAVE_S = 5.0
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
 TAKEN_OVER = 'somebody else has sent the robot somewhere'
-# Whatever the driver publishes with, this takes it.
+# Best effort is compatible with any reliability that the driver uses.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
-# As consensus_node tells it: who comes late is told, too.
+# Matches the publisher in consensus_node, so late subscribers receive the state.
 STOP = QoSProfile(
     depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
@@ -79,12 +79,12 @@ _KINDS = {
 
 class Run:
     """
-    A task under way.
+    A task in progress.
 
-    :ivar works: for which capabilities, in order.
-    :ivar calls: by their number.
-    :ivar over: done when the execution has a result.
-    :ivar goals: where the robot was sent.
+    :ivar works: the works for the task's capabilities, in order.
+    :ivar calls: the calls, by number.
+    :ivar over: future that completes when the execution has a result.
+    :ivar goals: positions to which the robot was sent.
     """
 
     def __init__(
@@ -103,7 +103,7 @@ class NavWorker(ManagedNode):
     """
     The lifecycle node; docs/nav-worker.md describes it.
 
-    :param arguments: as for rclpy's node.
+    :param arguments: arguments for rclpy's node.
     """
 
     def __init__(self, **arguments: Any) -> None:
@@ -120,7 +120,7 @@ class NavWorker(ManagedNode):
         self._located: Located | str = ''
         self._refusal: str | None = None
         self._active_s = math.inf
-        # Why the robot must not move; '': it may.
+        # Reason why the robot must not move; '' if it may.
         self._held = ''
 
     # -- lifecycle --------------------------------------------------------------------------------
@@ -173,7 +173,7 @@ class NavWorker(ManagedNode):
             DiagnosticArray, '/diagnostics', DIAGNOSTICS_DEPTH
         )
         self._entities.append(lambda: self.destroy_lifecycle_publisher(self._diagnostics))
-        # On the machine's clock: a robot is looked after also while a simulation stands still.
+        # Use the steady clock so that the robot is monitored even while a simulation is paused.
         steady = Clock(clock_type=ClockType.STEADY_TIME)
         self._steps = self.create_timer(STEP_S, self._step, callback_group=group, clock=steady)
         self._entities.append(lambda: self.destroy_timer(self._steps))
@@ -205,12 +205,12 @@ class NavWorker(ManagedNode):
         self._navigator = None
 
     def _steady_clock(self) -> Callable[[], int]:
-        """Return a clock that never runs backward: that of a simulation, where there is one."""
+        """Return a monotonic clock, based on simulation time if that is enabled."""
         if self.get_parameter('use_sim_time').value:
             return SimulatedClock(self.get_clock()).now_ns
         return time.monotonic_ns
 
-    # -- whether the robot takes tasks ------------------------------------------------------------
+    # -- task admission ----------------------------------------------------------------------------
 
     def _on_battery(self, message: BatteryState) -> None:
         self._duty.battery(self._now_ns(), message.percentage, message.charge, message.capacity)
@@ -218,11 +218,11 @@ class NavWorker(ManagedNode):
     def _on_stop(self, message: StopState) -> None:
         self._held = f'it must not move: {message.reason}' if message.held else ''
         if self._held and self._run is not None:
-            # Not only when the swarm has heard that it takes no tasks.
+            # Stop now, without waiting for the swarm to learn that the robot takes no tasks.
             self._run.execution.stop(self._now_ns())
 
     def _look(self) -> None:
-        """Look after all that may change without a word."""
+        """Poll all state that can change without notification."""
         assert self._navigator is not None
         self._navigator.look()
         if self._run is not None:
@@ -230,14 +230,15 @@ class NavWorker(ManagedNode):
                 call.look()
         if self._active_s == math.inf:
             return
-        # A navigator that is there may be at a goal of an earlier worker, and must drop it first.
+        # A running navigator may still have a goal of an earlier worker, which must be cancelled
+        # first.
         waited_s = time.monotonic() - self._active_s
         if self._serving is None and self._navigator.idle(waited_s > DISCOVERY_S):
             self._serve()
         self._report()
 
     def _serve(self) -> None:
-        """Begin to take tasks; the robot is at no goal of an earlier worker."""
+        """Start accepting tasks; no goal of an earlier worker may be active."""
         values: Mapping[str, Any] = self._settings.values
         client = self._client = SwarmClient(self)
         self._serving = client.tasks.serve(
@@ -254,7 +255,7 @@ class NavWorker(ManagedNode):
         self._serving.add_done_callback(functools.partial(self._served, client))
 
     def _stop_serving(self) -> Any:
-        """Hand back what the robot has; returns the future of that, None: it took no tasks."""
+        """Hand back the robot's tasks; return the future, or None if it was not serving."""
         self._active_s = math.inf
         if self._serving is not None and not self._serving.done():
             self._serving.cancel()
@@ -280,13 +281,13 @@ class NavWorker(ManagedNode):
         return bool(refusal) and (self._run is not None or not self._duty.needs_charge)
 
     def _position(self) -> tuple[float, float] | None:
-        """Return where the robot is, while it takes tasks; `serve` calls it after `_paused`."""
+        """Return the robot's position while it accepts tasks; `serve` calls it after `_paused`."""
         if self._refusal or isinstance(self._located, str):
             return None
         return self._located.x_m, self._located.y_m
 
     def _find_refusal(self) -> str:
-        """Return why the robot takes no tasks now; '' where it does."""
+        """Return why the robot currently refuses tasks, or '' if it accepts them."""
         assert self._navigator is not None
         self._locate()
         if self._held:
@@ -323,16 +324,16 @@ class NavWorker(ManagedNode):
         message.header.stamp = self.get_clock().now().to_msg()
         self._diagnostics.publish(message)
 
-    # -- a task -----------------------------------------------------------------------------------
+    # -- task execution ----------------------------------------------------------------------------
 
     async def _carry_out(self, task: AssignedTask) -> TaskEnd:
-        """Carry out a task; the handler of `serve`."""
+        """Execute a task; this is the handler for `serve`."""
         if refusal := self._find_refusal():
-            # The swarm learns of it within a second, and may give it tasks until then.
+            # The swarm may still assign tasks for up to a second, until it learns of the refusal.
             return TaskEnd(ReportKind.STOPPED, refusal)
         assert self._navigator is not None
         if self._navigator.taken_over:
-            # A mission may have done so just now; while it has the robot there are no tasks.
+            # A mission may have just sent a goal; refuse tasks while it controls the robot.
             self._duty.went_wrong(self._now_ns(), TAKEN_OVER)
             return TaskEnd(ReportKind.STOPPED, TAKEN_OVER)
         works = [self._works[name] for name in task.capabilities if name in self._works]
@@ -355,14 +356,14 @@ class NavWorker(ManagedNode):
         elif not stopped:
             self._duty.went_wrong(self._now_ns(), result.reason)
             self.get_logger().warning(f"task '{task.task}': {result.reason}")
-        # The swarm knows better why it had the robot stop.
+        # If the swarm stopped the robot, it already has a better reason.
         reason = '' if stopped else result.reason
         if result.outcome is not Outcome.DONE and isinstance(self._located, str):
             reason = f'{result.reason}; the robot was not seen to stop: {self._located}'
         return TaskEnd(_KINDS[result.outcome], reason)
 
     def _follow(self, task: AssignedTask) -> None:
-        """Drive after a task whose object moves, once that is worth another goal."""
+        """Follow a task whose object has moved far enough to justify a new goal."""
         run = self._run
         if run is None or run.task.award != task.award:
             return
@@ -372,7 +373,7 @@ class NavWorker(ManagedNode):
 
     def _plan(self, task: AssignedTask, works: Sequence[Work]) -> Plan:
         values: Mapping[str, Any] = self._settings.values
-        # An action and a service say when they have done their work; a topic does not.
+        # Actions and services report completion; topics do not.
         known = any(work.way is not Way.TOPIC for work in works)
         return Plan(
             works=tuple(work.title for work in works),
@@ -415,14 +416,14 @@ class NavWorker(ManagedNode):
             run.over.set_result(None)
 
     def _begin(self, run: Run, number: int) -> None:
-        """Call the navigator or a work."""
+        """Start the navigation goal or a work call."""
         assert self._navigator is not None
         run.newest = number
 
         task, goals = run.task, len(run.goals) + 1
 
         def told(end: CallEnd, reason: str) -> None:
-            # How a goal has ended that another one has replaced means nothing.
+            # Ignore the result of a goal that has been replaced.
             if number != DRIVE or len(run.goals) == goals:
                 run.execution.ended(number, end, reason)
 
@@ -431,7 +432,7 @@ class NavWorker(ManagedNode):
             yaw = 0.0
             if not isinstance(self._located, str):
                 dx, dy = task.x - self._located.x_m, task.y - self._located.y_m
-                # As it comes; who is there already need not turn.
+                # Face the direction of travel; a robot that is already there keeps its heading.
                 near = math.hypot(dx, dy) < self._near_m
                 yaw = self._located.yaw if near else math.atan2(dy, dx)
             frame = str(self._settings.values['map_frame'])
@@ -454,7 +455,7 @@ class NavWorker(ManagedNode):
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run nav_worker; returns the exit code."""
+    """Run nav_worker and return the exit code."""
     return program(NavWorker, 'nav_worker', __doc__, NAV_WORKER_PARAMETERS, arguments)
 
 

@@ -1,4 +1,4 @@
-"""The navigator of a robot: Nav2, or what else offers `navigate_to_pose`."""
+"""The client for a robot's navigator: Nav2, or any other `navigate_to_pose` server."""
 
 from __future__ import annotations
 
@@ -27,29 +27,29 @@ from swarm_consensus.workers.nav2_errors import robot_fault
 NAME = 'navigate_to_pose'
 # Nav2 runs only one of its navigators at a time.
 NAVIGATORS = (NAME, 'navigate_through_poses')
-# Pause before a navigator is asked again to drop the goals of an earlier worker.
+# Retry interval for cancelling the goals of an earlier worker.
 AGAIN_S = 3.0
-# How long it may take to end a goal when it gets the next one.
+# Time allowed for the navigator to end a goal after receiving the next one.
 REPLACE_S = 3.0
-# Goals whose numbers are remembered, as statuses may come late.
+# Number of goal ids remembered, since statuses may arrive late.
 GOALS_MAX = 100
-# A goal of somebody else of which nothing is heard any more counts for so long: a navigator that
-# was restarted at once does not know it, and says nothing.
+# Expiry of another client's goal without status updates: a quickly restarted navigator has lost the
+# goal and never reports it.
 OTHERS_S = 600.0
 _UNDER_WAY = (GoalStatus.STATUS_ACCEPTED, GoalStatus.STATUS_EXECUTING, GoalStatus.STATUS_CANCELING)
 
 
 class Navigator:
     """
-    Drives the robot to places.
+    Client that sends navigation goals.
 
-    It may still have a goal of a worker that was killed. So it is first told to drop all that it
-    has, and until it has answered that, it is not `ready`.
+    The navigator may still have a goal from a killed worker. The client therefore first cancels all
+    goals, and is not `ready` until that is acknowledged.
 
-    A person may send the robot elsewhere, as by RViz. Nav2 then gives up the goal before, as if it
-    could not get there.
+    An operator may send the robot elsewhere, for example from RViz. Nav2 then aborts the previous
+    goal as if it were unreachable.
 
-    :ivar recovered_ns: when it last started a recovery, by the clock `now_ns`.
+    :ivar recovered_ns: start time of the last recovery, on the `now_ns` clock.
     """
 
     def __init__(self, node: Node, group: CallbackGroup, now_ns: Callable[[], int]) -> None:
@@ -60,7 +60,7 @@ class Navigator:
         self._presence = Presence(self._client.server_is_ready)
         self._cleared = False
         self._asked_s = -math.inf
-        # Goals that it may still be at; the last one is in use, others were given up.
+        # Goals that may still be active; the last is current, the others were abandoned.
         self._calls: list[ActionCall] = []
         self._driven_s = -math.inf
         self._own: deque[bytes] = deque(maxlen=GOALS_MAX)
@@ -86,11 +86,11 @@ class Navigator:
 
     @property
     def taken_over(self) -> bool:
-        """Return whether somebody else has sent the robot somewhere."""
+        """Return whether another client has sent the robot a goal."""
         return any(time.monotonic() - seen_s < OTHERS_S for seen_s in self._others_s.values())
 
     def look(self) -> None:
-        """Keep track of it; to be called now and then."""
+        """Poll the navigator and its goals; call this periodically."""
         for call in self._calls:
             call.look()
         self._calls = [call for call in self._calls if not call.over]
@@ -99,7 +99,7 @@ class Navigator:
             self._others_s.clear()
         if not self._cleared and self._presence.there and now_s - self._asked_s > AGAIN_S:
             self._asked_s = now_s
-            # The id 0 stands for all goals.
+            # The id 0 means all goals.
             everything = ClientGoalHandle(self._client, GoalInfo().goal_id, None)
             everything.cancel_goal_async().add_done_callback(self._dropped)
 
@@ -108,9 +108,9 @@ class Navigator:
 
     def refusal(self, busy: bool) -> str:
         """
-        Return why it can drive the robot nowhere; '' where it can.
+        Return why the navigator cannot drive the robot, or '' if it can.
 
-        :param busy: it is at a goal that somebody waits for.
+        :param busy: whether a goal is expected to be active.
         """
         if not self._presence.there:
             return f"nobody offers the action '{NAME}': is Nav2 running, in this namespace?"
@@ -123,9 +123,9 @@ class Navigator:
 
     def idle(self, looked: bool) -> bool:
         """
-        Return whether no goal of an earlier worker can be under way.
+        Return whether no goal of an earlier worker can still be active.
 
-        :param looked: there was time enough to find it.
+        :param looked: whether there was enough time to discover the navigator.
         """
         return self._cleared or (looked and not self._presence.there)
 
@@ -133,9 +133,9 @@ class Navigator:
         self, frame: str, stamp: Time, place: tuple[float, float, float], yaw: float, told: Told
     ) -> ActionCall:
         """
-        Send the robot to a place, and no longer to where it was sent before.
+        Send the robot to a position, replacing its previous goal.
 
-        :param yaw: where it is to look when it is there.
+        :param yaw: heading at the goal.
         """
         x, y, z = place
         turned = Quaternion(z=math.sin(yaw / 2), w=math.cos(yaw / 2))
@@ -168,7 +168,7 @@ class Navigator:
         return call
 
     def destroy(self) -> None:
-        """Have it drop what it is at, and destroy the client."""
+        """Cancel the active goals and destroy the client."""
         for call in self._calls:
             if not call.over:
                 call.cancel()

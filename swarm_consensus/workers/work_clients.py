@@ -1,4 +1,4 @@
-"""The clients of the works that a robot can have done: actions, services and topics."""
+"""Clients for the works that a robot can perform: actions, services and topics."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ class WorkClients:
 
     def begin(self, capability: str, arguments: Mapping[str, Any], told: Told) -> Call | None:
         """
-        Have a work done.
+        Start the action, service call or publication.
 
         :param arguments: the fields of the task, by name.
-        :returns: None where it has ended already, and told so.
+        :returns: the call, or None if it has already ended and `told` was called.
         """
         try:
             return self._calls[capability](arguments, told)
         except ValueError as error:
-            # A number of this task may be too large for its field.
+            # A number in this task may be too large for its field.
             told(CallEnd.REJECTED, str(error))
             return None
 

@@ -19,7 +19,7 @@ _CAMERA = sdf.transform(*OVERVIEW_POSE).inverse()
 
 
 class Animation:
-    """The frames so far."""
+    """The frames recorded so far."""
 
     def __init__(self) -> None:
         self._frames: list[Image.Image] = []

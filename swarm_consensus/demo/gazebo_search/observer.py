@@ -24,10 +24,11 @@ CENTRE = ''
 
 class Observer:
     """
-    The baselines with which the swarm's map is compared.
+    Baselines for comparison with the swarm's map.
 
-    :param node: on simulated time.
-    :param values: the robots' settings of `consensus`, so that all trackers are alike.
+    :param node: node that uses simulated time.
+    :param values: the robots' `consensus` settings, so that all trackers are configured
+        identically.
     :ivar tracks: the latest tracks of each robot, and of CENTRE.
     """
 

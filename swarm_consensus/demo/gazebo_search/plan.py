@@ -1,4 +1,4 @@
-"""The Gazebo runs in which robots search for objects; shared by `swarm sim` and launch."""
+"""Gazebo runs in which robots search for objects; shared by `swarm sim` and launch."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ def search_file() -> Path:
 
 
 def tour_command(swarm: Swarm, *arguments: str) -> Command:
-    """Return the program that gives a swarm the tasks of a search."""
+    """Return the command that adds the search tasks to a swarm."""
     words = 'swarm_consensus.demo.object_tour', *arguments, *(each.name for each in swarm.robots)
     return Command('tasks', '', (sys.executable, '-m', *words))
 
 
 def prepare_tour(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> Plan:
-    """As `prepare`, with detectors, workers and tasks added to the swarm."""
+    """Like `prepare`, but add detectors, workers and tasks to the swarm."""
     plan = prepare(with_tasks_at_objects(swarm), gazebo, options, directory)
     tour = tour_command(swarm, '--arena', str(directory / ARENA_FILE))
     return replace(plan, programs=(*plan.programs, tour))
@@ -45,7 +45,7 @@ def prepare_search(
     limit_s: float = LIMIT_S,
     animation: Path | None = None,
 ) -> Plan:
-    """As `prepare`, with empty storage and a referee that ends the run."""
+    """Like `prepare`, but with empty storage and a referee that ends the run."""
     swarm = replace(swarm, storage_folder=str(directory / STORAGE))
     plan = prepare(swarm, gazebo, replace(options, overview=animation is not None), directory)
     words = [f'{__package__}.referee', str(swarm.file), str(directory), str(limit_s)]

@@ -42,9 +42,9 @@ SETTLE_S = 15.0
 
 class Referee:
     """
-    One search.
+    Supervisor of one search run.
 
-    :param node: on simulated time, spun by another thread.
+    :param node: node that uses simulated time, spun by another thread.
     :param directory: where `plan.prepare_search` wrote its files.
     """
 
@@ -67,7 +67,7 @@ class Referee:
         return sum(each.status is TaskStatus.DONE for each in self._tour.tasks.values())
 
     async def run(self, limit_s: float) -> bool:
-        """Search; returns whether no task failed or is left, and all robots have the same map."""
+        """Run the search; return whether all tasks finished without failure and maps agree."""
         began_s, complete = time.monotonic(), False
         async with SwarmClient.connect(self._robots, timeout=DISCOVERY_S) as swarm:
             while not complete and self._now_s < limit_s:
@@ -93,7 +93,7 @@ class Referee:
 
     async def _kill_leader(self, swarm: AsyncioSwarmClient) -> None:
         leader = (await swarm.status()).leader
-        # The lock of this run's own storage names the process.
+        # The lock file in this run's own storage contains the process ID.
         storage = self._directory / STORAGE
         if leader and (process := holder_of(robot_folder(storage, self._swarm, leader))):
             print(f'half-way: killing the consensus_node of the leader, {leader}')
@@ -101,7 +101,7 @@ class Referee:
             self._killed = leader
 
     async def _settled_map(self) -> tuple[Sequence[MapObject], int]:
-        """Return the fullest map, and how many robots have it."""
+        """Return the most complete map and the number of robots that have it."""
         async with AsyncExitStack() as stack:
             clients = [
                 await stack.enter_async_context(SwarmClient.connect(robot, timeout=DISCOVERY_S))

@@ -1,4 +1,4 @@
-"""Compares maps with the objects that really stand in the arena, and with each other."""
+"""Comparison of maps with the arena's ground truth and with each other."""
 
 from __future__ import annotations
 
@@ -38,14 +38,14 @@ def is_committed(each: MapObject) -> bool:
 
 
 def map_score(objects: Sequence[MapObject], things: Sequence[Thing]) -> Score:
-    """Score the swarm's map; only committed labels count as right."""
+    """Score the swarm's map; only committed labels count as correct."""
     found = matches([each.position for each in objects], things)
     right = [objects[row] for row, thing in found.items() if objects[row].label == thing.label]
     return Score(len(found), sum(map(is_committed, right)))
 
 
 def tracks_score(tracks: Tracks | None, things: Sequence[Thing]) -> Score:
-    """Score a tracker; None stands for one without any input."""
+    """Score a tracker's tracks; None means that it had no input."""
     if tracks is None:
         return Score(0, 0)
     found = matches(tracks.states[:, :2].tolist(), things)

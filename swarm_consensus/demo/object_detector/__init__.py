@@ -1,6 +1,6 @@
 """
 Trains the detector that finds the objects of the simulation, `models/object_detector.onnx`.
 
-`views.py` renders pictures and frames what they show, `network.py` is the network and its ONNX
-file, and `train.py` trains, exports and tests it. PyTorch is needed here, and nowhere else.
+`views.py` renders images with bounding boxes, `network.py` defines the network and its ONNX export,
+and `train.py` trains, exports and tests it. Only this package needs PyTorch.
 """

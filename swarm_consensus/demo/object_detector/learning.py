@@ -25,12 +25,12 @@ CROPS, WHOLE = (16, (160, 112)), (6, (WIDTH, HEIGHT))
 WHOLE_SHARE = 0.25
 ADAM_RATE, MUON_RATE, MOMENTUM, DECAY = 3e-3, 0.02, 0.9, 0.02
 WARM_UP_STEPS = 100
-# Shares of the images that get a lower resolution, noise, or the gray bars of letterboxing.
+# Fractions of images that get a lower resolution, noise or gray letterbox bars.
 COARSE, NOISY, PADDED = 0.25, 0.2, 0.1
 # The default image size of the simulation, relative to the network's input.
 COARSEST = 0.2
 GRAY = 114
-# The cells that predict an object: around its centre, in shares of its size, and at least one.
+# Cells within this fraction of an object's size from its centre predict it; at least one does.
 MIDDLE_SHARE, MIDDLE_PX = 0.15, 0.8 * CELL
 
 
@@ -131,14 +131,14 @@ def _recolored(image: Image.Image, random: np.random.Generator) -> Image.Image:
 
 def loss_of(answers: Tensor, boxes: Tensor, labels: Tensor, cells: Tensor) -> Tensor:
     """
-    Return how wrong answers are.
+    Return the loss of the predictions.
 
-    Boxes count by their overlap (Rezatofighi et al., CVPR 2019) and by their edges. A score shall
-    be the overlap that its box has (Li et al., NeurIPS 2020), so the best box of a thing is kept.
+    Boxes are scored by overlap (Rezatofighi et al., CVPR 2019) and edge error. The target score is
+    the box's overlap (Li et al., NeurIPS 2020), so the best box of each object is kept.
     """
     middles, sizes = (boxes[..., :2] + boxes[..., 2:]) / 2, boxes[..., 2:] - boxes[..., :2]
     reach = (sizes * MIDDLE_SHARE).clamp(min=MIDDLE_PX)
-    # (n, things, cells)
+    # Shape (n, objects, cells).
     away = ((cells.T - middles[:, :, None]).abs() / reach[:, :, None]).amax(3)
     away[labels == NOTHING] = torch.inf
     nearest, which = away.min(1)
@@ -158,7 +158,7 @@ def loss_of(answers: Tensor, boxes: Tensor, labels: Tensor, cells: Tensor) -> Te
     # The target falls off from the centre, so that each object has one local maximum.
     wanted[picture, cell] = overlap.detach() * (1.0 - 0.3 * nearest[picture, cell] ** 2)
     wrong = nn.functional.binary_cross_entropy_with_logits(objectness, wanted, reduction='none')
-    # Most cells are easy background, which would drown the others.
+    # Most cells are easy background and would dominate the loss.
     weights = objectness.detach().sigmoid() ** 0.5
     weights[(nearest <= 2.0) & (label == IGNORED)] = 0.0
     misnamed = nn.functional.cross_entropy(found[:, 5:], label[picture, cell], reduction='none')
@@ -170,7 +170,7 @@ def loss_of(answers: Tensor, boxes: Tensor, labels: Tensor, cells: Tensor) -> Te
 
 
 def _overlap(box: Tensor, truth: Tensor) -> tuple[Tensor, Tensor]:
-    """Return the intersection over the union, and the share of the hull that is in neither."""
+    """Return the IoU and the fraction of the enclosing box that neither box covers."""
     low, high = torch.maximum(box[:, :2], truth[:, :2]), torch.minimum(box[:, 2:], truth[:, 2:])
     common = (high - low).clamp(min=0.0).prod(1)
     union = (box[:, 2:] - box[:, :2]).prod(1) + (truth[:, 2:] - truth[:, :2]).prod(1) - common

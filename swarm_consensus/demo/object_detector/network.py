@@ -1,9 +1,9 @@
 """
-The network of the detector, and its ONNX file in the layout of YOLOv8: [1, 4 + labels, cells].
+The detector network and its ONNX export in YOLOv8 layout: [1, 4 + labels, cells].
 
-Each cell of 8 x 8 pixels says how far the middle of a thing is from its own, how large that thing
-is, and a score for each label, as in YOLOX (Ge et al., 2021). Things nearby fill the picture, so
-layers with cells of 16 x 16 pixels look at much of it and hand on what they see.
+Each 8 x 8 pixel cell predicts the offset to an object's centre, the object's size and a score per
+label, as in YOLOX (Ge et al., 2021). Nearby objects fill the image, so layers with 16 x 16 pixel
+cells provide a wider receptive field.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ import torch
 from torch import Tensor, nn
 
 CELL, STRIDE = 8, 16
-# What a cell says before it has learned anything: a thing of this side, in pixels, is unlikely.
+# Initial prediction of an untrained cell: box side in pixels, and a low objectness logit.
 SIDE, UNLIKELY = 32.0, -4.0
 CONTRAST = 40.0
 OPSET, IR_VERSION = 17, 9
@@ -38,9 +38,9 @@ def _layer(
 
 class Network(nn.Module):
     """
-    Takes pictures of shape (n, 3, height, width), RGB, 0..1, with sides of multiples of STRIDE.
+    Detector for RGB images (n, 3, height, width), 0..1, with sides divisible by STRIDE.
 
-    :param labels: how many.
+    :param labels: number of labels.
     """
 
     def __init__(self, labels: int) -> None:
@@ -77,7 +77,7 @@ class Network(nn.Module):
 
 
 def centres(height: int, width: int) -> Tensor:
-    """Return the middles of the cells of a picture, x and y in pixels, shape (2, cells)."""
+    """Return the cell centres of an image as x and y in pixels, shape (2, cells)."""
     rows, columns = torch.meshgrid(
         torch.arange(height // CELL), torch.arange(width // CELL), indexing='ij'
     )
@@ -86,9 +86,9 @@ def centres(height: int, width: int) -> Tensor:
 
 def write(network: Network, path: Path, size: tuple[int, int], labels: Sequence[str]) -> None:
     """
-    Write a network as ONNX, with the metadata that exports of Ultralytics have.
+    Export a network as ONNX, with Ultralytics-style metadata.
 
-    :param size: height and width of the pictures.
+    :param size: image height and width.
     """
     graph = _Graph()
     network.eval()
@@ -161,7 +161,7 @@ def _local_maxima(graph: _Graph, scores: str, size: tuple[int, int]) -> str:
 
 
 class _Graph:
-    """Nodes and constants of an ONNX graph that grows; each node is named by its number."""
+    """Builder for the nodes and constants of an ONNX graph; nodes are named by index."""
 
     def __init__(self) -> None:
         self.nodes: list[Any] = []

@@ -1,4 +1,4 @@
-"""What a detector finds in views whose things are known, by the code that robots run."""
+"""Evaluation of a detector on labelled views, using the code that the robots run."""
 
 from __future__ import annotations
 
@@ -18,22 +18,21 @@ from swarm_consensus.protocols.values import value
 
 _DEFAULTS: dict[str, Any] = {each.name: each.default for each in INFERENCE_PARAMETERS}
 THRESHOLDS = Thresholds(*(_DEFAULTS[key] for key in ('score_min', 'overlap_max', 'detections_max')))
-# Of the intersection over the union: from there on a box is that of a thing.
+# Minimum intersection over union for a box to match an object.
 OVERLAP_MIN = 0.5
 
 
 @value
 class Score:
     """
-    How good a detector is.
+    Quality metrics of a detector.
 
-    :param recall: share of the objects that got a box with the right label.
-    :param precision: share of the boxes that are such a box; duplicates count as wrong.
-    :param found: of things in each range of distances, the share found and named rightly.
-    :param misnamed: of the things found, the share with a wrong label.
-    :param invented: boxes where nothing is, for each picture.
-    :param edge_px: median error of the edges of boxes in pixels; of things cut off by the edge of
-        the picture, too.
+    :param recall: fraction of the objects that got a box with the correct label.
+    :param precision: fraction of the boxes that are correct; duplicates count as wrong.
+    :param found: fraction of objects found and labelled correctly, per distance range.
+    :param misnamed: fraction of the found objects that have a wrong label.
+    :param invented: false positives per image.
+    :param edge_px: median box edge error in pixels, including objects cut off by the image border.
     """
 
     recall: float
@@ -46,9 +45,9 @@ class Score:
 
 def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
     """
-    Try a detector on views.
+    Evaluate a detector on views.
 
-    :param ranges_m: limits between ranges of distances.
+    :param ranges_m: boundaries between the distance ranges.
     """
     detector = Detector(Spec(InputKind.IMAGE, str(path), (), task=Task.DETECTION))
     counts = np.zeros((len(ranges_m) + 1, 2))
@@ -85,7 +84,7 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
 
 
 def overlaps_of(boxes: NDArray[np.floating], others: NDArray[np.floating]) -> NDArray[np.floating]:
-    """Return the intersection over the union of each box with each other one, shape (n, m)."""
+    """Return the pairwise intersection over union of two sets of boxes, shape (n, m)."""
     low = np.maximum(boxes[:, None, :2], others[None, :, :2])
     high = np.minimum(boxes[:, None, 2:], others[None, :, 2:])
     common = np.maximum(high - low, 0.0).prod(axis=2)

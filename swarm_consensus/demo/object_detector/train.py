@@ -1,10 +1,9 @@
 """
-Trains the detector of the simulation on views that it renders, and writes it as ONNX.
+Trains the simulation's detector on rendered views and exports it as ONNX.
 
     python -m swarm_consensus.demo.object_detector.train
 
-It needs PyTorch, of which the build for the CPU is enough. Training and test have arenas of their
-own.
+Requires PyTorch; the CPU build is enough. Training and testing use different arenas.
 """
 
 from __future__ import annotations
@@ -24,9 +23,9 @@ from swarm_consensus.simulation.embedded.physics import missing
 
 MODEL = 'object_detector.onnx'
 RANGES_M = (2.0, 4.0)
-# Share of the training arenas with a random appearance.
+# Fraction of the training arenas with a random appearance.
 RANDOMIZED = 0.9
-# Of the arenas, so that those of training, test and other seeds are apart.
+# Offsets of arena seeds, so that training, testing and other runs do not overlap.
 SEEDS_APART, TEST_SEEDS = 1_000_000, 600_000
 
 
@@ -55,7 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f'rendered {done} of {options.views} views', flush=True)
 
     views = render(first, options.views, RANDOMIZED, rendered)
-    # Here, as they import PyTorch.
+    # Imported late because these modules import PyTorch.
     from swarm_consensus.demo.object_detector.learning import learn
     from swarm_consensus.demo.object_detector.network import write
 

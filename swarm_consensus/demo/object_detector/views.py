@@ -1,8 +1,8 @@
 """
-Pictures of random arenas with a box around each thing in them, from the renderer itself.
+Rendered images of random arenas, with ground-truth boxes from the renderer.
 
-Colours are new in each picture, so they say nothing about the class. Other robots stand around, as
-what is no thing has to be known, too.
+Colours are randomized per image, so they do not reveal the class. Other robots appear as negative
+examples.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ WIDTH, HEIGHT = 320, 240
 VIEWS_AN_ARENA = 50
 OBJECTS, ROBOTS = 8, ('camera', 'one', 'two')
 FROM_M, TO_M = 0.5, 6.0
-# Of the pictures that show another robot from nearby.
+# Fraction of the images that show another robot up close.
 ROBOT_SHARE = 0.3
-# A thing of which less is seen is not to be found; it is no mistake to find it, either.
+# Objects with fewer visible pixels are ignored: neither a miss nor a false positive.
 SIDE_MIN, PIXELS_MIN = 5, 40
-# No more things than that are in one picture; what stands for no class at all.
+# Maximum number of boxes per image, and the special label values.
 BOXES_MAX = 8
 NOTHING, IGNORED = -1, -2
 
@@ -43,14 +43,14 @@ NOTHING, IGNORED = -1, -2
 @value
 class Views:
     """
-    Pictures, and what is in them.
+    Images and their annotations.
 
     :param pictures: shape (n, HEIGHT, WIDTH, 3), 0..255.
     :param boxes: x_min, y_min, x_max, y_max in pixels, shape (n, BOXES_MAX, 4); the first pixel
-        reaches from 0 to 1.
-    :param labels: indices of LABELS, shape (n, BOXES_MAX); IGNORED where too little is seen,
-        NOTHING where there is no box.
-    :param distances_m: from the camera to the middles of things, shape (n, BOXES_MAX).
+        spans 0 to 1.
+    :param labels: indices into LABELS, shape (n, BOXES_MAX); IGNORED if too little is visible,
+        NOTHING if there is no box.
+    :param distances_m: distances from the camera to the object centres, shape (n, BOXES_MAX).
     """
 
     pictures: NDArray[np.uint8]
@@ -97,9 +97,9 @@ def render(
     progress: Callable[[int], object] = lambda done: None,
 ) -> Views:
     """
-    Return views of arenas, VIEWS_AN_ARENA of each, whose seeds go up from the first.
+    Render VIEWS_AN_ARENA views per arena, using consecutive seeds from `first_seed`.
 
-    :param randomized: share of the arenas that get a random appearance (`scenes.py`).
+    :param randomized: fraction of the arenas that get a random appearance (`scenes.py`).
     """
     views, size, robot = Views.empty(count), (WIDTH, HEIGHT), ROBOTS[0]
     for first in range(0, count, VIEWS_AN_ARENA):
@@ -128,7 +128,7 @@ def _block_view(physics: Physics, random: Random) -> None:
 
 
 def _stand(physics: Physics, random: Random) -> None:
-    """Put the robot where it looks at a thing, unless a wall is between; others anywhere."""
+    """Place the robot facing an object, which a wall may hide, and the others at random."""
     arena = physics.arena
     for number in range(len(arena.things)):
         physics.paint(number, (random.random(), random.random(), random.random()))
@@ -145,7 +145,7 @@ def _stand(physics: Physics, random: Random) -> None:
 def _near(
     arena: Arena, random: Random, place: tuple[float, float], from_m: float, to_m: float
 ) -> tuple[float, float, float]:
-    """Return x and y of a free place at a distance from another one, and which way it is."""
+    """Return x, y and bearing of a free position within a distance range of `place`."""
     while True:
         away_m, way = random.uniform(from_m, to_m), random.uniform(-math.pi, math.pi)
         x_m, y_m = place[0] + away_m * math.cos(way), place[1] + away_m * math.sin(way)

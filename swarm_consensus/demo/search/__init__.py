@@ -1,7 +1,7 @@
 """
-Robots search an area with cameras, and agree on what stands where (`swarm sim`).
+Demo in which robots search with cameras and agree on a map of objects (`swarm sim`).
 
-`eyes.py` sees, `robot.py` is what the user's nodes of one robot would be, `mission.py` runs all in
-one process, and `report.py` says how it went. The map of objects, decisions, and who does what are
-the swarm's own.
+`eyes.py` detects objects, `robot.py` plays the user nodes of one robot, `mission.py` runs
+everything in one process, and `report.py` reports the results. The object map, decisions and task
+allocation come from the swarm.
 """

@@ -1,4 +1,4 @@
-"""What one robot sees: the boxes of a detector in its picture, and where these are by depth."""
+"""Perception of one robot: boxes detected in its camera image, located by depth."""
 
 from __future__ import annotations
 
@@ -24,21 +24,21 @@ from swarm_consensus.simulation.embedded.model import CAMERA_AHEAD_M, CAMERA_DOW
 from swarm_consensus.simulation.embedded.physics import Physics
 
 THRESHOLDS = Thresholds(score_min=SCORE_MIN, overlap_max=0.3, detections_max=100)
-# Further away the detector takes too many things for others.
+# Beyond this range the detector misclassifies too many objects.
 RANGE_M = 3.0
-# Things stand further apart.
+# Distinct objects are further apart than this.
 APART_M = 0.4
-# How well a robot knows where it is, as far as the map is concerned: x, y and z in m, turns in rad.
+# Covariance of a robot's pose on the map: x, y and z in m, rotations in rad.
 POSE = np.diag([0.05**2] * 3 + [0.0, 0.0, 0.02**2])
-# What is so near to a wall of the map is the wall.
+# Detections this close to a wall on the map are treated as the wall.
 WALL_M = 0.3
 
 
 def load_detector() -> Detector:
     """
-    Return the detector that comes with the package.
+    Load the detector that ships with the package.
 
-    :raises ValueError: it is not installed.
+    :raises ValueError: the model is not installed.
     """
     path = resolve(str(DETECTOR['model']), Path())
     return Detector(Spec(InputKind.IMAGE, str(path), (), task=Task.DETECTION))
@@ -48,7 +48,7 @@ class Eyes:
     """
     The camera of one robot.
 
-    :param random: of its noise, and of how poor it is.
+    :param random: random generator for the camera's noise and quality.
     """
 
     def __init__(self, detector: Detector, physics: Physics, random: np.random.Generator) -> None:
@@ -63,7 +63,7 @@ class Eyes:
         self._noise = random.uniform(10.0, 30.0)
 
     def look(self, physics: Physics, robot: str, stamp_ns: int) -> Detections:
-        """Return what a robot detects now, in the frame of the arena."""
+        """Return a robot's current detections in the arena frame."""
         picture = physics.look(robot)
         noise = self._random.normal(0.0, self._noise, picture.shape)
         picture = np.clip(picture * self._gain + noise, 0.0, 255.0).astype(np.uint8)
@@ -83,7 +83,7 @@ class Eyes:
         ):
             if isinstance(place, Place) and _is_near(place, pose, physics):
                 label = self._detector.spec.labels[number]
-                # Two boxes in one place are of one thing, whatever they are called.
+                # Two boxes at the same position belong to one object, even if their labels differ.
                 doubles = (
                     labels
                     for other, labels in things
@@ -115,13 +115,13 @@ class Eyes:
 
 
 def _is_near(place: Place, pose: Transform, physics: Physics) -> bool:
-    """Return whether something is near enough to be told apart, and no wall of the map."""
+    """Return whether a detection is within range and is not a wall on the map."""
     away_m = float(np.linalg.norm(place.position - pose.translation))
     return away_m < RANGE_M and physics.arena.wall_distance(place.position[None, :2])[0] > WALL_M
 
 
 def _camera_pose(x_m: float, y_m: float, yaw: float) -> Transform:
-    """Return what takes points of the optical frame of a robot's camera into the arena."""
+    """Return the transform from the camera's optical frame to the arena frame."""
     cos, sin = math.cos(yaw), math.sin(yaw)
     turn = np.array([[cos, -sin, 0.0], [sin, cos, 0.0], [0.0, 0.0, 1.0]])
     length = math.hypot(1.0, CAMERA_DOWN)

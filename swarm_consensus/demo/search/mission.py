@@ -1,7 +1,8 @@
 """
-The search: an arena, a swarm in this process, and the users' nodes of its robots, on one clock.
+The search simulation: an arena, an in-process swarm and user nodes on one clock.
 
-Where robots are says who hears whom, and what they decide says where they go. One seed is one run.
+The robots' positions determine radio connectivity, and their decisions determine where they drive.
+Each seed gives a reproducible run.
 """
 
 from __future__ import annotations
@@ -36,11 +37,11 @@ from swarm_consensus.simulation.in_process import InProcessSwarm
 
 STEP_S = 0.1
 VIEWPOINTS_APART_M = 2.6
-# Swarms that are to be cut are so from here to there, in s of virtual time.
+# Start and end of the optional network partition, in seconds of virtual time.
 SPLIT_FROM_S, SPLIT_TO_S = 20.0, 60.0
-# What was found is what stands, or stood earlier, so near to where the swarm says.
+# An object counts as found if it is or was within this distance of the reported position.
 FOUND_M = 0.7
-# So long nothing is to happen any more before the search is over.
+# The search ends after this many seconds without activity.
 QUIET_S = 5.0
 PICTURE = (320, 240)
 SUBJECT = 'object'
@@ -69,12 +70,12 @@ subjects:
 @value
 class Options:
     """
-    What is run.
+    Options of a search run.
 
-    :param moving: how many of the objects are taken elsewhere now and then.
-    :param split: whether the swarm is cut in two between SPLIT_FROM_S and SPLIT_TO_S.
-    :param limit_s: the search ends then at the latest, in virtual time.
-    :param memory: whether the robots take questions to their memories, which the caller serves.
+    :param moving: number of objects that occasionally move.
+    :param split: whether the swarm is partitioned between SPLIT_FROM_S and SPLIT_TO_S.
+    :param limit_s: time limit of the search, in virtual time.
+    :param memory: whether the robots accept recall queries, which the caller serves.
     """
 
     robots: int = 5
@@ -90,10 +91,10 @@ class Options:
 @value
 class Found:
     """
-    An object of the map that all robots have.
+    An object on the robots' shared map.
 
-    :param truth: what stands there; '' where nothing does.
-    :param choice: what the swarm decided; '': nothing.
+    :param truth: true label at this position; '' if there is no object.
+    :param choice: label that the swarm decided; '' if undecided.
     """
 
     name: str
@@ -107,7 +108,7 @@ class Found:
 
 @value
 class Score:
-    """How many things somebody has found, and how many of them named rightly."""
+    """Number of objects found, and number of those labelled correctly."""
 
     found: int
     right: int
@@ -116,19 +117,20 @@ class Score:
 @value
 class Outcome:
     """
-    How a search went.
+    Result of a search.
 
-    :param things: what the swarm found, in the order of the ids.
-    :param central: what a centre found that had all that all robots saw.
-    :param alone: what each robot found by itself.
-    :param agreeing: how many robots have these objects on their map, with the same ids.
-    :param done: tasks that were carried out, by robot.
-    :param reach: mean share of the pairs of robots that heard each other.
-    :param parts_max: most parts in which the swarm was at a time.
-    :param contradictions: subjects on which robots told different answers of one revision.
-    :param trails: where robots were, a place each second.
-    :param top: the arena from above at the end, RGB.
-    :param links: who heard whom then.
+    :param things: objects that the swarm found, sorted by ID.
+    :param central: score of a central tracker that received all detections.
+    :param alone: score of each robot on its own.
+    :param agreeing: number of robots whose map has these objects with the same IDs.
+    :param done: number of completed tasks, by robot.
+    :param reach: mean fraction of robot pairs within radio range.
+    :param parts_max: maximum number of simultaneous network partitions.
+    :param contradictions: subjects for which robots reported different answers at the same
+        revision.
+    :param trails: position of each robot, sampled every second.
+    :param top: final top-down RGB image of the arena.
+    :param links: radio links at the end of the search.
     """
 
     options: Options
@@ -150,19 +152,19 @@ class Outcome:
 
     @property
     def swarm(self) -> Score:
-        """Return what the swarm found together, and decided."""
+        """Return the score of the swarm's decisions."""
         there = [each for each in self.things if each.truth]
         return Score(len(there), sum(each.choice == each.truth for each in there))
 
 
 class Search:
     """
-    One search; a context manager, for the graphics.
+    One search run; a context manager that releases the renderer.
 
-    :param say: told what happens, for people.
+    :param say: callback for human-readable progress messages.
     :raises ImportError: MuJoCo is not installed.
-    :raises FileNotFoundError: the model is not there.
-    :raises ValueError: options that cannot be.
+    :raises FileNotFoundError: the model file is missing.
+    :raises ValueError: the options are invalid.
     """
 
     def __init__(self, options: Options, say: Callable[[str], None] = lambda _: None) -> None:
@@ -197,7 +199,7 @@ class Search:
             for number, name in enumerate(names)
         }
         self._movers = Movers(self._physics, self._map, Random(f'{options.seed}/movers'))
-        # Where each thing was, a place each second.
+        # Position of each object, sampled every second.
         self._stood: list[list[tuple[float, float]]] = [[] for _ in self._arena.things]
         self._decided: dict[str, DecisionMade] = {}
         self._choices: dict[tuple[str, int], str] = {}
@@ -215,10 +217,10 @@ class Search:
 
     def run(self, watch: Callable[[Physics, float], object] = lambda *_: None) -> Outcome:
         """
-        Search until all that was found is inspected and decided, or the time is over.
+        Search until all found objects are inspected and decided, or time runs out.
 
-        :param watch: called after each step with the world and the time, s.
-        :raises TimeoutError: the robots find no leader at all.
+        :param watch: called after each step with the world and the time in seconds.
+        :raises TimeoutError: the robots never elect a leader.
         """
         began_s = time.perf_counter()
         self._move()
@@ -254,7 +256,7 @@ class Search:
         return {name: self._physics.pose(name)[:2] for name in self.robots}
 
     def _move(self) -> None:
-        """Let the radio know where robots are."""
+        """Update the radio model with the robots' positions."""
         self._radio.move(self._places())
         count = len(self.robots)
         if count > 1:
@@ -292,7 +294,7 @@ class Search:
     # -- the swarm --------------------------------------------------------------------------------
 
     def _hear(self, _now_ns: int, name: str, output: Output) -> None:
-        # Acted on between steps: robots are not to be given inputs within one.
+        # Handled between steps, because robots must not receive inputs during a step.
         self._told.append((name, output))
         if not isinstance(output, DecisionMade) or not output.decision.status.answered:
             return
@@ -310,7 +312,7 @@ class Search:
                 )
 
     def _is_quiet(self) -> bool:
-        """Return whether all that any robot knows of is done, and decided."""
+        """Return whether all known tasks are finished and all known objects are decided."""
         for robot in self.robots.values():
             if not robot.records or any(not r.status.ended for r in robot.records.values()):
                 return False
@@ -320,10 +322,10 @@ class Search:
                 return False
         return True
 
-    # -- how it went ------------------------------------------------------------------------------
+    # -- results -----------------------------------------------------------------------------------
 
     def _outcome(self, seconds: float, real_s: float, complete: bool) -> Outcome:
-        # Robots differ by what they have not heard yet: the fullest log and map count.
+        # Some robots may lag behind, so use the most complete log and map.
         fullest = max(self.robots.values(), key=lambda each: len(each.records))
         maps = {
             name: [object_name(each.id) for _, each in robot.known()]
@@ -360,7 +362,7 @@ class Search:
         )
 
     def _things(self, robot: SearchRobot) -> Iterable[Found]:
-        """Return what is on the map of a robot."""
+        """Yield the objects on a robot's map."""
         objects = robot.objects.objects()
         if objects is None:
             return
@@ -376,7 +378,7 @@ class Search:
                 yield Found(name, x_m, y_m, truth, made.choice, made.confidence, made.voters)
 
     def _truths(self, places: Iterable[list[float]]) -> list[str]:
-        """Return what each place is that of; '' where that is nothing, or has a better one."""
+        """Return the true label at each position; '' if no object is matched to it."""
         places = list(places)
         pairs = [
             (row, number, FOUND_M - min(math.dist(place, there) for there in stood))
@@ -391,7 +393,7 @@ class Search:
         return truths
 
     def _score(self, tracks: Tracks) -> Score:
-        """Return how good somebody's own tracks are."""
+        """Score the tracks of a single tracker."""
         if not len(tracks.numbers):
             return Score(0, 0)
         truths = self._truths(tracks.states[:, :2].tolist())

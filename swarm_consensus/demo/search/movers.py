@@ -1,8 +1,8 @@
 """
-Things that are taken elsewhere while robots search for them.
+Objects that move while the robots search for them.
 
-Each goes from one free place to another by the shortest way, and rests there for a while. It waits
-for robots, and goes elsewhere where they do not make way.
+Each object takes the shortest path from one free position to another and then rests. It waits for
+robots, and picks a new goal if they keep blocking it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarm_consensus.simulation.embedded.physics import Physics
 
 SPEED_MPS = 0.2
 RESTS_S = (20.0, 60.0)
-# How far it goes at once, at most, and how near it comes to a robot.
+# Maximum length of one trip, and minimum distance to a robot.
 WAY_M, ROOM_M = 4.0, 0.7
 PATIENCE_S = 5.0
 TRIES_MAX = 100
@@ -30,11 +30,11 @@ Place = tuple[float, float]
 @dataclass(slots=True)
 class _Mover:
     """
-    A thing that moves.
+    State of a moving object.
 
-    :param goal: where it is taken; None: it rests.
-    :param since_s: when it came to rest, or last got on.
-    :param rests_s: for how long.
+    :param goal: destination, or None while resting.
+    :param since_s: time at which the object stopped or last made progress.
+    :param rests_s: duration of the rest.
     """
 
     number: int
@@ -44,7 +44,7 @@ class _Mover:
 
 
 class Movers:
-    """All things of an arena that move."""
+    """All moving objects of an arena."""
 
     def __init__(self, physics: Physics, ways: Map, random: Random) -> None:
         self._physics = physics
@@ -57,7 +57,7 @@ class Movers:
         ]
 
     def step(self, seconds: float, now_s: float) -> None:
-        """Take them on."""
+        """Advance the objects by one time step."""
         robots = [self._physics.pose(name)[:2] for name in self._physics.arena.starts]
         for mover in self._movers:
             here = self._physics.thing(mover.number)
@@ -81,12 +81,12 @@ class Movers:
                 mover.goal, mover.rests_s = None, self._random.uniform(*RESTS_S)
 
     def _others(self, number: int) -> list[Place]:
-        """Return where all other things are."""
+        """Return the positions of all other objects."""
         count = len(self._physics.arena.things)
         return [self._physics.thing(other) for other in range(count) if other != number]
 
     def _goal(self, number: int) -> Place | None:
-        """Return a free place that is not far from a thing; None: none was found."""
+        """Return a free position near an object, or None if none was found."""
         here = self._physics.thing(number)
         taken = self._others(number)
         taken += [each.goal for each in self._movers if each.goal and each.number != number]

@@ -1,4 +1,4 @@
-"""What a search came to: in words, against single robots and a centre, and as a picture."""
+"""Search report: a comparison with single robots and central tracking, and an image."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ from swarm_consensus.demo.search.mission import SPLIT_FROM_S, SPLIT_TO_S, Found,
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
-# Robots one after another; told apart on the grey of the floor.
+# One colour per robot, chosen to stand out against the grey floor.
 _COLORS = ('#ffd24a', '#59c2ff', '#ff7fb0', '#7ee081', '#c79bff', '#ff9f5a', '#8ff0e6', '#e6e6e6')
 _RIGHT, _WRONG, _LINK = '#37d67a', '#ff4d4d', '#ffffff'
 _TEXT_PX = 15
 
 
 def conditions(outcome: Outcome) -> str:
-    """Return under what the search was done."""
+    """Describe the network conditions of the search."""
     options = outcome.options
     parts = [f'{options.loss:.0%} of the frames lost' if options.loss else 'no frames lost']
     if options.split:
@@ -31,7 +31,7 @@ def conditions(outcome: Outcome) -> str:
 
 
 def table(outcome: Outcome) -> Table:
-    """Return how many objects who got right."""
+    """Return the table of scores for a search."""
     objects, moving = outcome.options.objects, outcome.options.moving
     what = f'{objects} objects' + (f', of which {moving} move' if moving else '')
     title = f'{what}, {conditions(outcome)}'
@@ -56,7 +56,7 @@ def score_table(title: str, swarm: Score, central: Score, alone: Collection[Scor
 
 
 def lines(outcome: Outcome) -> list[str]:
-    """Return what else is to be said, a line each."""
+    """Return the remaining lines of the report."""
     done = ', '.join(f'{name} {count}' for name, count in outcome.done.items())
     said = [
         f'{outcome.seconds:.0f} s of search in {outcome.real_s:.0f} s '
@@ -76,7 +76,7 @@ def lines(outcome: Outcome) -> list[str]:
 
 
 def draw(outcome: Outcome, path: Path) -> None:
-    """Write the picture: the area from above, where robots went, and what the swarm decided."""
+    """Write a top-down image with the robots' trails and the swarm's decisions."""
     picture = Image.fromarray(outcome.top)
     layer = Image.new('RGBA', picture.size, (0, 0, 0, 0))
     pen = ImageDraw.Draw(layer)
@@ -124,7 +124,7 @@ def _label(
 def _pixel(
     place: tuple[float, float], height_m: float, size: tuple[int, int]
 ) -> tuple[float, float]:
-    """Return where the view from above shows a place at a height."""
+    """Project a position at a given height into the top-down image."""
     focal = size[1] / 2.0 / np.tan(np.radians(TOP_FOV_DEG) / 2.0)
     scale = focal / (TOP_HEIGHT_M - height_m)
     return (

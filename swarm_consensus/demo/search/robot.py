@@ -1,8 +1,8 @@
 """
-What the users' nodes of one robot do: look, share what is seen, drive to tasks, and report.
+Simulated user nodes of one robot: detect, share tracks, drive to tasks and report.
 
-What was found is on the map of objects that all robots have together (perception/object_map): each
-object there gets a task to inspect it, and a subject that decides what it is.
+Found objects go on the shared object map (perception/object_map). Each gets an inspection task and
+a subject that decides its label.
 """
 
 from __future__ import annotations
@@ -47,14 +47,14 @@ from swarm_consensus.transport.codec import Codec
 
 PAGES: Codec[Page] = Codec({1: Page})
 INSPECT, SEARCH = 'inspect/', 'search/'
-# One look in four misses a thing that is there, even a near one.
+# Detection probability: one image in four misses an object, even a nearby one.
 DETECTED = 0.75
-# From this probability on there is something that is worth the way.
+# Minimum existence probability for an object to be worth visiting.
 EXISTENCE_MIN = 0.8
-# A task is given up, and open for another robot, when it takes longer, in s.
+# Task timeout in seconds, after which the task is released to other robots.
 PATIENCE_S = 45.0
 INSPECT_M, INSPECT_NEAR_M, INSPECT_LOOKS, INSPECT_S = 1.5, 1.1, 4, 12.0
-# A detection so near to the place of a task is of its object.
+# A detection this close to a task's position belongs to the task's object.
 SAME_M = 0.5
 BEHIND_M = 0.4
 IDLE_S = 4.0
@@ -79,14 +79,14 @@ class SearchRobot:
     """
     One robot.
 
-    :param robots: names of all.
-    :param policy: of the subject that decides what things are.
-    :param home: where it waits when there is nothing to do.
-    :param put: hands an input to its runtime.
-    :param seen: is told of all that it detects.
-    :ivar tracker: the things that it knows of by itself.
-    :ivar objects: the map of all robots as it has it.
-    :ivar trail: where it was, a place each second.
+    :param robots: names of all robots.
+    :param policy: policy of the subject that decides object labels.
+    :param home: position where the robot waits when idle.
+    :param put: callback that passes an input to the robot's runtime.
+    :param seen: callback for all of the robot's detections.
+    :ivar tracker: the robot's own object tracks.
+    :ivar objects: the robot's copy of the shared map.
+    :ivar trail: the robot's position, sampled every second.
     """
 
     def __init__(
@@ -118,16 +118,16 @@ class SearchRobot:
         self._worker_s = self._look_s = self._idle_s = 0.0
         self._pose = (0.0, 0.0, 0.0)
 
-    # -- what the runtime tells -------------------------------------------------------------------
+    # -- runtime outputs ---------------------------------------------------------------------------
 
     def hear(self, output: Output, now_s: float) -> None:
-        """Take note of what the runtime tells."""
+        """Handle an output of the runtime."""
         if isinstance(output, TaskChanged):
             self.records[output.record.name] = output.record
         elif isinstance(output, TaskGo):
             self._job = _Job(output.record, now_s)
         elif isinstance(output, TaskRenewal):
-            # Where an object is gets known better while a robot is on its way to it.
+            # The object's position estimate improves while the robot drives to it.
             if self._job is not None and self._job.record.award == output.record.award:
                 self._job.record = output.record
         elif isinstance(output, TaskStop):
@@ -142,14 +142,14 @@ class SearchRobot:
             self.labels.hear(output.decision.subject, output.decision)
 
     def add_searches(self, places: list[tuple[float, float]]) -> None:
-        """Have places looked at by whoever is best placed; once in a swarm."""
+        """Add a search task for each position; call this on only one robot."""
         for number, (x_m, y_m) in enumerate(places):
             add = AddTask(Task(f'{SEARCH}{number}', x_m, y_m, worth=0.5))
             timeout_ns = int(ASK_TIMEOUT_S * SECOND)
             self._put(TaskRequest(next(self._keys), add, f'{SEARCH}{number}', timeout_ns))
 
     def known(self) -> list[tuple[int, Identity]]:
-        """Return the objects that are worth a way, each with its place on the map."""
+        """Return the objects worth visiting, each with its index in the map."""
         objects = self.objects.objects()
         if objects is None:
             return []
@@ -159,7 +159,7 @@ class SearchRobot:
         ]
 
     def uninspected(self) -> list[Identity]:
-        """Return those of them for which this robot knows of no task."""
+        """Return the known objects that have no inspection task yet."""
         return [
             identity
             for _, identity in self.known()
@@ -172,7 +172,7 @@ class SearchRobot:
     # -- every tenth of a second ------------------------------------------------------------------
 
     def act(self, physics: Physics, now_s: float) -> None:
-        """Look around, and drive."""
+        """Run perception and drive."""
         self._pose = physics.pose(self.name)
         if now_s >= self._worker_s:
             self._worker_s = now_s + WORKER_S
@@ -190,13 +190,13 @@ class SearchRobot:
             if now_s < self._asked.get(name, 0.0):
                 continue
             self._asked[name] = now_s + ASK_S
-            # Whichever robot asks first: the log takes one task of a name.
+            # Any robot may request it: the log accepts only the first task with a given name.
             operation = AddTaskAtObject(AddTask(Task(f'{INSPECT}{name}', 0.0, 0.0)), name)
             timeout_ns = int(ASK_TIMEOUT_S * SECOND)
             self._put(TaskAtObjectRequest(next(self._keys), operation, '', timeout_ns))
 
     def _look(self, physics: Physics, now_ns: int) -> None:
-        """Take a picture, and tell the others what is new."""
+        """Process a camera image and publish the changes to the other robots."""
         seen = self._eyes.look(physics, self.name, now_ns)
         self._seen(seen)
         self.tracker.update(seen, now_ns)
@@ -231,7 +231,7 @@ class SearchRobot:
         if now_s - job.began_s > PATIENCE_S:
             return self._end(ReportKind.FAILED, 'not reached in time')
         if way_m > (INSPECT_M if inspecting else ARRIVED_M) and job.arrived_s < 0:
-            # What is on its place is as good as reached from beside it.
+            # The position may be occupied, so being next to it counts as arrival.
             if not inspecting and way_m < 0.7 and now_s - job.began_s > PATIENCE_S / 2:
                 job.arrived_s = now_s
             return self._pilot.drive(self._pose, (task.x_m, task.y_m), scan, now_s)
@@ -246,16 +246,16 @@ class SearchRobot:
 
     def _go_home(self, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:
         """
-        Drive to where the others will come, too, where there is nothing else to do for a while.
+        Drive to the meeting point after being idle for a while.
 
-        In a far room the radio may reach nobody, and what was done there would never be told.
+        A distant room may be out of radio range, so results would never be reported.
         """
         if now_s - self._idle_s < IDLE_S or math.dist(self._pose[:2], self._home) < ARRIVED_M:
             return 0.0, 0.0
         return self._pilot.drive(self._pose, self._home, scan, now_s)
 
     def _inspect(self, job: _Job, scan: NDArray[np.float64], now_s: float) -> tuple[float, float]:
-        """Face it and look, some times."""
+        """Face the object and observe it several times."""
         if job.looks >= INSPECT_LOOKS:
             return self._end(ReportKind.DONE, f'{job.looks} looks')
         if now_s - job.arrived_s > INSPECT_S:
@@ -263,7 +263,7 @@ class SearchRobot:
         task = job.record.task
         way = math.atan2(task.y_m - self._pose[1], task.x_m - self._pose[0]) - self._pose[2]
         way = math.remainder(way, math.tau)
-        # Too near to see all of it: back, where nothing is behind.
+        # If too close to see the whole object, reverse unless something is behind.
         near = math.dist(self._pose[:2], (task.x_m, task.y_m)) < INSPECT_NEAR_M
         back = near and abs(way) < 0.5 and float(_behind(scan).min()) > BEHIND_M
         return -0.2 if back else 0.0, max(-1.5, min(1.5, 2.5 * way))

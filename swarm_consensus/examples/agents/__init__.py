@@ -1,6 +1,6 @@
 """
-What a team of agents is made of: copy it into your own package and change it.
+Building blocks for a team of agents; copy them into your package and adapt them.
 
-`team.py` is the mission that leads the team, `tools.py` what models may call, `models.py` how they
-are asked. `agent_team.py`, in the folder above, is a team.
+`team.py` is the mission that leads the team, `tools.py` wraps the functions that models may call,
+and `models.py` queries the models. `agent_team.py` in the parent directory is a complete team.
 """

@@ -1,9 +1,9 @@
 """
-Models: an async function that gets what was said and the tools, and returns a `Reply`.
+Models: async functions that take the conversation and the tools and return a `Reply`.
 
-`thinking(model)` makes the activity `think` of it, which also writes the transcript. `think` itself
-asks an endpoint that speaks the protocol of OpenAI, as llama.cpp, Ollama and vLLM do. The variables
-OPENAI_BASE_URL, such as http://localhost:8080/v1, OPENAI_MODEL and OPENAI_API_KEY name it.
+`thinking(model)` wraps a model in the `think` activity, which also writes the transcript. The
+default `think` calls an OpenAI-compatible endpoint such as llama.cpp, Ollama or vLLM. Configure it
+with OPENAI_BASE_URL (for example http://localhost:8080/v1), OPENAI_MODEL and OPENAI_API_KEY.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from swarm_consensus.nodes.mission_activities import ActivityContext, OutcomeUnk
 
 STREAM = 'transcript'
 REPLY_TOKENS_MAX = 1000
-# In JSON, which limits what a mission can hold.
+# Limits on the JSON size, because a mission can store only a limited amount.
 TEXT_BYTES_MAX, CALLS_BYTES_MAX = 1500, 2000
 PATIENCE_S = 120.0
 
@@ -36,10 +36,10 @@ Description = dict[str, Any]
 
 class Reply(NamedTuple):
     """
-    What a model says.
+    A model's reply.
 
-    :param calls: {'name': ..., 'arguments': {...}} of each tool that it calls.
-    :param tokens: of the question and the answer.
+    :param calls: {'name': ..., 'arguments': {...}} for each tool call.
+    :param tokens: total tokens of the prompt and the reply.
     """
 
     text: str = ''
@@ -48,7 +48,7 @@ class Reply(NamedTuple):
 
 
 class Model(Protocol):
-    """A model; it raises `OutcomeUnknown` if a call may have cost something and brought nothing."""
+    """A model; raises `OutcomeUnknown` if a call may have been billed without a reply."""
 
     async def __call__(self, turns: Sequence[Turn], tools: Sequence[Description]) -> Reply: ...
 
@@ -62,23 +62,23 @@ def thinking(model: Model) -> Callable[[ActivityContext, Any], dict[str, Any]]:
 
             async def write(number: int, **said: object) -> None:
                 record = {'mission': context.mission, 'agent': agent, **said}
-                # Once for each number, also if the request is repeated.
+                # Each number is written once, even if the request is retried.
                 written = await swarm.log.append(
                     STREAM, record, key=agent, producer=context.token, number=number
                 )
                 written.raise_for_status()
 
-            # Before it costs anything: without a transcript no model is asked.
+            # Write the transcript first, so that no model is queried without one.
             await write(1, heard=turns[-1])
             reply = _checked(await model(turns, asked['tools']))
             try:
                 await write(2, said=reply)
             except SwarmClientError:
-                # The answer is paid, and the mission has it.
+                # The reply is already paid for, so return it to the mission anyway.
                 logging.getLogger(__name__).exception('an answer is missing in the transcript')
             return reply
 
-    # Robots know it by this name.
+    # The function's name is the activity's name.
     def think(context: ActivityContext, asked: Any) -> dict[str, Any]:
         return asyncio.run(ask(context, asked))
 
@@ -86,7 +86,7 @@ def thinking(model: Model) -> Callable[[ActivityContext, Any], dict[str, Any]]:
 
 
 def _checked(reply: Reply) -> dict[str, Any]:
-    """Return what a mission can hold of a reply; nonsense counts, as it is paid, too."""
+    """Trim a reply to fit in a mission; an invalid reply still counts its tokens."""
     text, calls = reply.text.encode(errors='replace').decode(), list(reply.calls)
     try:
         size = len(json.dumps(calls, ensure_ascii=False, allow_nan=False).encode())
@@ -102,7 +102,7 @@ def _checked(reply: Reply) -> dict[str, Any]:
 
 
 async def endpoint(turns: Sequence[Turn], tools: Sequence[Description]) -> Reply:
-    """Ask the endpoint that the environment names."""
+    """Query the endpoint configured in the environment."""
     if missing := [name for name in ('OPENAI_BASE_URL', 'OPENAI_MODEL') if name not in os.environ]:
         raise ValueError(f'set {" and ".join(missing)}, which name the model')
     asked = {
@@ -128,14 +128,14 @@ def _post(request: urllib.request.Request) -> bytes:
         why = error.read(300).decode(errors='replace')
         raise ValueError(f'{request.full_url} answers {error.code}: {why}') from None
     except urllib.error.URLError:
-        # It was not reached, and may be asked again.
+        # The endpoint was not reached, so a retry is safe.
         raise
     except (OSError, HTTPException) as error:
         raise OutcomeUnknown(f'{request.full_url} gave no answer: {error!r}') from None
 
 
 def _messages(turns: Sequence[Turn]) -> list[dict[str, Any]]:
-    """Return turns as an endpoint wants them."""
+    """Convert turns to the endpoint's message format."""
     messages = []
     for number, turn in enumerate(turns):
         message = {'role': turn['role'], 'content': turn['text']}
@@ -151,7 +151,7 @@ def _messages(turns: Sequence[Turn]) -> list[dict[str, Any]]:
 
 
 def _reply(answer: bytes) -> Reply:
-    """Return what an endpoint says; what is no answer is the text of one."""
+    """Parse an endpoint's response; a malformed one becomes the reply text."""
     try:
         found = json.loads(answer)
         message = found['choices'][0]['message']
@@ -164,7 +164,7 @@ def _reply(answer: bytes) -> Reply:
 
 
 def _arguments(function: dict[str, Any]) -> object:
-    """Return the arguments of a call; those that are no JSON as text, which no tool takes."""
+    """Parse the arguments of a call; invalid JSON stays text, which tools reject."""
     text = function.get('arguments') or '{}'
     try:
         return json.loads(text)

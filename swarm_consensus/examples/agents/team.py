@@ -1,9 +1,9 @@
 """
 The mission of a team: a leader splits a goal into tasks, and teammates carry them out.
 
-All that the team knows is in this mission. When the robot that runs it dies, another one goes on;
-when a robot dies at its task, the next one gets the conversation so far. Models are asked by the
-activity `think`, at the robot that has the task.
+The mission holds all of the team's state. If the robot that runs it fails, another one resumes it;
+if a robot fails during a task, its replacement gets the conversation so far. The `think` activity
+queries the model on the robot that has the task.
 """
 
 from __future__ import annotations
@@ -40,21 +40,21 @@ MEMBER = 'You belong to a team. Carry out your task, and finish it with a report
 REVIEWER = (
     'A teammate says that a task is done. Accept the report if the results of its tools prove it.'
 )
-# What has come of a call while it is under way; it stays so if the robot is lost.
+# Placeholder result of a call in progress; it remains if the robot is lost.
 NOT_KNOWN = 'not known'
 THINK_S, FIND_ROBOT_S = 180.0, 300.0
 TASKS_MAX, NAME_MAX = 50, 60
-# In JSON: a mission tells an activity at most 16 KiB.
+# Limits on the JSON size: an activity's input is at most 16 KiB.
 RESULTS_BYTES_MAX, TURNS_BYTES_MAX, REPORT_BYTES_MAX = 3500, 12_000, 2000
 
 
 class Order(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """
-    What a team is told.
+    The goal and budget of a team.
 
-    :param steps: how often it may ask models.
-    :param tokens: of all questions and answers.
-    :param seconds: from begin to end.
+    :param steps: maximum number of model queries.
+    :param tokens: maximum total tokens of all prompts and replies.
+    :param seconds: overall time limit.
     """
 
     goal: Annotated[str, msgspec.Meta(min_length=1, max_length=1000)]
@@ -65,11 +65,11 @@ class Order(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 class Team:
     """
-    A team at work on one order.
+    A team working on one order.
 
-    :param skills: the tools that each skill gives; models reach no others. A tool gets the robot,
-        or the mission, and then what the model says.
-    :param members: teammates without a robot, and their skills; somebody needs `review`.
+    :param skills: the tools of each skill; models can call no others. A tool receives the robot or
+        the mission, followed by the model's arguments.
+    :param members: teammates without a robot, and their skills; at least one needs `review`.
     """
 
     def __init__(
@@ -84,17 +84,17 @@ class Team:
         self._skills, self._members = skills, members
         self._steps, self._tokens = self._order.steps, self._order.tokens
         self._busy: Counter[str] = Counter()
-        # Who has done each task, and its report; None: it is under way.
+        # Teammate and report of each task; None while the task is in progress.
         self._tasks: dict[str, tuple[str, str] | None] = {}
         mission.on_query('tasks', lambda _: self._tasks)
         mission.on_query('left', lambda _: {'steps': self._steps, 'tokens': self._tokens})
 
     async def run(self) -> dict[str, Any]:
-        """Reach the goal; returns the report of the leader, and who has done each task."""
+        """Pursue the goal; return the leader's report and the teammate that did each task."""
         reports: list[str] = []
 
         async def finish(report: str) -> str:
-            """End the work of the whole team, with what has come of the goal."""
+            """Finish the team's work with a report on the goal."""
             reports.append(cut(report, REPORT_BYTES_MAX))
             return 'finished'
 
@@ -121,11 +121,10 @@ class Team:
         self, task: str, what: str, skills: tuple[str, ...], at: tuple[float, ...] = ()
     ) -> str:
         """
-        Have a teammate with these skills do a task, and get its report.
+        Assign a task to a teammate with these skills, and get its report.
 
-        Call it several times at once for tasks that can be done at the same time. `at` is x and y
-        in m if a robot has to go there. A name stands for one task: assigned again, it is not done
-        again.
+        Call it several times in one turn to run tasks in parallel. `at` is x and y in m if a robot
+        has to go there. The name identifies the task: assigning it again does not repeat it.
         """
         self._check(skills, at)
         if task not in self._tasks:
@@ -146,7 +145,7 @@ class Team:
         return 'it failed' if done is None else f'{done[0]}: {done[1]}'
 
     def _check(self, skills: Sequence[str], at: Sequence[float]) -> None:
-        """Refuse what nobody can do."""
+        """Reject a task that no teammate can do."""
         if unknown := [skill for skill in skills if skill not in self._skills]:
             raise ValueError(f'nobody has the skills {unknown}; there are {list(self._skills)}')
         if not at:
@@ -155,12 +154,12 @@ class Team:
     async def _carry_out(
         self, task: str, skills: Sequence[str], at: Sequence[float]
     ) -> tuple[str, str]:
-        """Have a task done, by one after the other if need be; returns who has, and a report."""
+        """Run a task, reassigning it if necessary; return the teammate and its report."""
         turns = _begun(MEMBER, task)
         while True:
             try:
                 if at:
-                    # The robots bid by their ways.
+                    # Robots bid based on their travel distance.
                     async with self._mission.robot(
                         at, capabilities=skills, schedule_to_start=FIND_ROBOT_S
                     ) as robot:
@@ -181,26 +180,26 @@ class Team:
             skills, at = end
 
     def _least_busy(self, skills: Sequence[str], author: str = '') -> str:
-        """Return who takes a task without a place: members bid by what they have to do already."""
+        """Return the least busy member with these skills, for a task without a location."""
         able = [name for name, can in self._members.items() if set(skills) <= set(can)]
         if not able:
             raise ValueError(f'only robots can {list(skills)}: say `at` which place')
-        # Nobody reviews their own report while there are others.
+        # Authors review their own report only if there is no other reviewer.
         return min(able, key=lambda name: (name == author, self._busy[name]))
 
     async def _do(
         self, who: Any, agent: str, skills: Sequence[str], turns: list[Turn]
     ) -> str | tuple[Sequence[str], Sequence[float]]:
-        """Have one teammate work on a task; returns its report, or who is to go on, and where."""
+        """Run one teammate on a task; return its report, or the handover skills and location."""
         ends: list[str | tuple[Sequence[str], Sequence[float]]] = []
 
         def require_alone() -> None:
-            """Refuse to end the task while other calls are under way."""
+            """Refuse to end the task while other calls are in progress."""
             if len(turns[-1]['calls']) > 1:
                 raise ValueError('call it alone, when you know what has come of your other calls')
 
         async def finish(report: str) -> str:
-            """End your task, with what you have done and found. A teammate reviews it first."""
+            """Finish your task, reporting what you did and found. A teammate reviews it first."""
             require_alone()
             objection = await self._review(agent, cut(report, REPORT_BYTES_MAX), turns)
             if objection:
@@ -210,7 +209,8 @@ class Team:
 
         async def hand_over(note: str, skills: tuple[str, ...], at: tuple[float, ...] = ()) -> str:
             """
-            Give your task to a teammate with other skills, with a note of what it has to know.
+            Hand your task over to a teammate with other skills, with a note of what it needs to
+            know.
 
             `at` is x and y in m if a robot has to go there.
             """
@@ -226,7 +226,7 @@ class Team:
         return ends[0]
 
     async def _review(self, author: str, report: str, turns: Sequence[Turn]) -> str:
-        """Have a teammate judge a report; returns what it objects to, '' if nothing."""
+        """Ask a teammate to review a report; return its objection, or '' if it accepts."""
         verdicts: list[str] = []
 
         async def accept() -> str:
@@ -235,7 +235,7 @@ class Team:
             return 'accepted'
 
         async def reject(why: str) -> str:
-            """Have the teammate go on, and say what is missing."""
+            """Reject the report and explain what is missing, so that the teammate continues."""
             verdicts.append(why or 'it is not done')
             return 'rejected'
 
@@ -256,7 +256,7 @@ class Team:
         turns: list[Turn],
         ends: Sequence[object],
     ) -> None:
-        """Have a model use its tools until one of them has put something into `ends`."""
+        """Let a model call its tools until one of them appends to `ends`."""
         while not ends:
             reply = await self._ask(who, agent, tools, turns)
             calls = reply['calls']
@@ -275,13 +275,13 @@ class Team:
     async def _ask(
         self, who: Any, agent: str, tools: Mapping[str, Tool], turns: Sequence[Turn]
     ) -> dict[str, Any]:
-        """Ask a model, within the budget."""
+        """Query a model within the budget."""
         asked = {
             'agent': agent,
             'turns': _newest(turns),
             'tools': [tool.description for tool in tools.values()],
         }
-        # What it may cost; that also counts if nobody knows whether it was answered.
+        # Estimated cost, which is also charged if the outcome is unknown.
         tokens = len(json.dumps(asked)) // 3 + REPLY_TOKENS_MAX
         while True:
             if not self._steps or self._tokens < tokens:
@@ -290,7 +290,7 @@ class Team:
             self._steps -= 1
             self._tokens -= tokens
             try:
-                # An answer costs money: whether to ask again is decided here, and counted.
+                # Replies cost money, so retries are made and counted here.
                 reply: dict[str, Any] = await who.activity(
                     'think',
                     asked,
@@ -313,7 +313,7 @@ def _begun(part: str, text: str) -> list[Turn]:
 
 
 def _newest(turns: Sequence[Turn]) -> list[Turn]:
-    """Return the task and what was said last, as much as an activity can be told."""
+    """Return the task and as many recent turns as fit in an activity's input."""
     head, rest = list(turns[:2]), list(turns[2:])
     while rest and len(json.dumps(head + rest, ensure_ascii=False).encode()) > TURNS_BYTES_MAX:
         del rest[0]

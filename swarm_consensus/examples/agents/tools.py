@@ -1,8 +1,8 @@
 """
 Tools of a model: async functions with a docstring and annotated parameters.
 
-What a model asks for is data. It reaches the tools of a table by their names, with arguments of the
-right types; anything else is answered by what would be right.
+A model's request is untrusted data. It can call only the tools in a table, by name and with
+correctly typed arguments; any other request gets a description of the correct usage.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ Function = Callable[..., Awaitable[object]]
 
 class Tool:
     """
-    A function as models see it.
+    A function exposed to models.
 
-    :param given: its first arguments, which are not for the model to choose.
-    :ivar description: for the model, with the types of the parameters as a JSON schema.
+    :param given: leading arguments that the model does not choose.
+    :ivar description: description for the model, with the parameter types as a JSON schema.
     """
 
     def __init__(self, function: Function, *given: object) -> None:
@@ -47,19 +47,19 @@ class Tool:
         """
         Call the function.
 
-        :raises ValueError: these are no arguments of it.
+        :raises ValueError: the arguments do not match the function's signature.
         """
         given = msgspec.convert(arguments, self._arguments, strict=False)
         return await self._call(**msgspec.structs.asdict(given))
 
 
 def toolbox(functions: Iterable[Function], *given: object) -> dict[str, Tool]:
-    """Return tools by their names."""
+    """Return tools keyed by name."""
     return {function.__name__: Tool(function, *given) for function in functions}
 
 
 async def use(tools: Mapping[str, Tool], name: str, arguments: object) -> str:
-    """Do what a model has called for, if it can be done; returns what to tell the model."""
+    """Run a model's tool call and return the result or error text for the model."""
     if name not in tools:
         return f"there is no tool '{name}'; there are: {', '.join(tools)}"
     try:
@@ -73,7 +73,7 @@ async def use(tools: Mapping[str, Tool], name: str, arguments: object) -> str:
 
 
 def cut(text: str, bytes_max: int) -> str:
-    """Return as much of a text as takes so many bytes in JSON."""
+    """Truncate a text to at most `bytes_max` bytes of JSON."""
     while (size := len(json.dumps(text, ensure_ascii=False).encode())) > bytes_max:
         text = text[: len(text) * bytes_max // size]
     return text

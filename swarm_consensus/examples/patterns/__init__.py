@@ -1,5 +1,5 @@
 """
-Missions to start from: copy one into your own package and change it.
+Mission templates: copy one into your own package and adapt it.
 
-They need robots that take tasks, as with `worker: nav2`, and use the public API alone.
+They need robots that accept tasks, as with `worker: nav2`, and use only the public API.
 """

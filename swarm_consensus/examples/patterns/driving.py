@@ -1,4 +1,4 @@
-"""How the missions of the examples have a robot drive: by the action of Nav2."""
+"""Driving helper for the example missions, based on the Nav2 action."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from typing import Any
 
 from swarm_consensus.missions import Delivery
 
-# A robot that is on its way there already may be told again.
+# It is safe to resend a goal to a robot that is already on its way.
 STEP: dict[str, Any] = {'delivery': Delivery.IDEMPOTENT}
 
 
 async def drive(robot: Any, place: Sequence[float]) -> None:
-    """Have a robot of `mission.robot` drive to x and y, in m on the map."""
+    """Drive a robot from `mission.robot` to x and y, in metres on the map."""
     x, y = map(float, place)
     pose = {'position': {'x': x, 'y': y}, 'orientation': {'w': 1.0}}
     goal = {'pose': {'header': {'frame_id': 'map'}, 'pose': pose}}

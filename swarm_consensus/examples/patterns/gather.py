@@ -1,5 +1,5 @@
 """
-A mission to start from: gather robots around a place, and keep them there.
+Example mission: gather robots around a point and keep them there.
 
     swarm up FILE            # with, for all robots, and `worker: nav2`:
         consensus:
@@ -21,7 +21,7 @@ from swarm_consensus.missions import Mission, RobotLostError
 
 
 async def gather(mission: Mission, order: dict[str, Any]) -> list[str]:
-    """Bring `robots` robots onto a circle, until the signal `dismiss`; returns who was there."""
+    """Keep `robots` robots on a circle until the `dismiss` signal; return their names."""
     (x, y), count = order['at'], order['robots']
     there: dict[int, str] = {}
     dismissed = False
@@ -42,7 +42,7 @@ async def gather(mission: Mission, order: dict[str, Any]) -> list[str]:
                 there.pop(number, None)
 
     places = mission.spawn(mission.gather(*map(stand, range(count))))
-    # The other one ends only by an error.
+    # `places` finishes first only if it fails.
     _, first = await mission.select(mission.wait_signal('dismiss'), places)
     first.result()
     dismissed = True

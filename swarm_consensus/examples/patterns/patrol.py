@@ -1,5 +1,5 @@
 """
-A mission to start from: patrol a route, and relieve the robot before its battery is empty.
+Example mission: patrol a route, and relieve the robot before its battery runs out.
 
     swarm up FILE            # with, for all robots, and `worker: nav2`:
         consensus:
@@ -10,7 +10,7 @@ A mission to start from: patrol a route, and relieve the robot before its batter
             - 'my_robots.battery:recharge'          # yours: drives to the dock and charges
     swarm missions begin night patrol '{"route": [[0, 0], [20, 0]], "legs": 500}' --robot robot_1
 
-A robot goes to charge only when another one has come to relieve it.
+A robot leaves to charge only after its replacement has arrived.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ from typing import Any
 from swarm_consensus.examples.patterns.driving import STEP, drive
 from swarm_consensus.missions import Mission, RobotLostError
 
-# Enough to go on until the relief has come, and then to the dock.
+# Enough charge to continue until the replacement arrives and then reach the dock.
 LOW = 0.4
 
 
 async def patrol(mission: Mission, order: dict[str, Any]) -> int:
-    """Drive `legs` times to the next place of `route`; returns how many robots took part."""
+    """Drive `legs` legs of `route` and return how many robots took part."""
     route, legs = order['route'], order['legs']
     leg = on_patrol = 0
     mission.on_query('leg', lambda _: leg)
@@ -36,7 +36,7 @@ async def patrol(mission: Mission, order: dict[str, Any]) -> int:
         try:
             async with mission.robot(at=route[leg % len(route)]) as robot:
                 await drive(robot, route[leg % len(route)])
-                # Whoever patrolled until now may go.
+                # This releases the previous robot.
                 on_patrol = number
                 while leg < legs and on_patrol == number:
                     charge: Any = await robot.activity('charge_left', **STEP)
@@ -52,7 +52,7 @@ async def patrol(mission: Mission, order: dict[str, Any]) -> int:
         if relief is not None:
             await relief
 
-    # At the end nobody needs to be relieved any more.
+    # Stop waiting for replacements once the last leg has started.
     _, first = await mission.select(shift(1), mission.wait_until(lambda: leg >= legs))
     first.result()
     return on_patrol

@@ -1,5 +1,5 @@
 """
-A mission to start from: search an area, with as many robots as there are.
+Example mission: search an area with all available robots.
 
     swarm up FILE            # with, for all robots, and `worker: nav2`:
         consensus:
@@ -9,7 +9,7 @@ A mission to start from: search an area, with as many robots as there are.
             - 'my_robots.camera:look'       # yours: returns a list of what the robot sees
     swarm missions begin hall search '{"x": [0, 20], "y": [0, 10], "width": 2}' --robot robot_1
 
-Each robot takes a lane. If it is lost, another one goes on where it was.
+Each robot takes a lane. If a robot is lost, another one continues from its position.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ Place = tuple[float, float]
 
 
 def lanes(area: dict[str, Any]) -> list[list[Place]]:
-    """Return the places to look from, lane by lane; none is further than `width` from the next."""
+    """Return the viewpoints of each lane, spaced at most `width` apart."""
     (west, east), (south, north), width = area['x'], area['y'], area['width']
     if not (width > 0 and west < east and south < north):
         raise ValueError('give x and y as [from, to], and a width greater than 0')
@@ -35,7 +35,7 @@ def lanes(area: dict[str, Any]) -> list[list[Place]]:
 
 
 async def search(mission: Mission, area: dict[str, Any]) -> list[Any]:
-    """Look at all of an area; returns what was found."""
+    """Search an entire area and return the findings."""
     found: list[Any] = []
     mission.on_query('found', lambda _: found)
 

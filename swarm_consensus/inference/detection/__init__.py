@@ -1,6 +1,6 @@
 """
-Detectors: from what a network answers to boxes in the picture of a camera.
+Detectors: conversion of network outputs to boxes in a camera image.
 
-Which layout an answer has is found out once, while the model is loaded (recognition.py). After
-that each answer takes one short way: candidates (heads.py), boxes and suppression (boxes.py).
+The output layout is recognised once, when the model is loaded (recognition.py). Each output then
+goes through candidate extraction (heads.py), box decoding and suppression (boxes.py).
 """

@@ -1,4 +1,4 @@
-"""How networks write boxes, and which of the boxes of one picture are the same thing."""
+"""Box encodings of networks, and non-maximum suppression."""
 
 from __future__ import annotations
 
@@ -13,29 +13,29 @@ from swarm_consensus.protocols.values import value
 Floats = NDArray[np.float64]
 Indices = NDArray[np.intp]
 
-# Sides of the cells that networks divide a picture into, in px.
+# Cell sizes of common detector grids, in px.
 STRIDES = ((8, 16, 32), (8, 16, 32, 64), (4, 8, 16, 32), (16, 32), (8, 16, 32, 64, 128), (8,))
 ANCHORS = (1, 3)
-# Boxes may reach beyond the picture, but a network never writes all of them within two pixels.
+# Fractional boxes may exceed 1, but pixel boxes never all lie within two pixels.
 FRACTION_MAX = 2.0
 
 
 class Form(Enum):
-    """Which four numbers a box is."""
+    """Meaning of the four numbers of a box."""
 
     CORNERS = 'corners'  # left, top, right, bottom
     CORNERS_Y_FIRST = 'corners, y first'  # top, left, bottom, right
     CENTRE = 'centre and size'  # x and y of the centre, width, height
-    CELL = 'offsets'  # centre from its cell, in cells; logarithms of width and height in cells
+    CELL = 'offsets'  # centre offset and log of width and height, in cells
 
 
 @value
 class Encoding:
     """
-    How a network writes boxes.
+    Box encoding of a network.
 
-    :param fractions: of the width and height of its input; otherwise in pixels of it. None: by the
-        numbers of each answer, as a network may have none to show at first.
+    :param fractions: True for fractions of the input size, False for pixels; None infers it from
+        each output, since a network may return no boxes at first.
     """
 
     form: Form
@@ -45,11 +45,11 @@ class Encoding:
 @value
 class Grid:
     """
-    The cells of a picture for which a network answers, in the order of its candidates.
+    The grid cells of a network's output, in candidate order.
 
     :param origins: upper left corners, [candidates, 2], in px.
-    :param strides: sides, [candidates, 1], in px.
-    :param anchors: how many candidates each cell has.
+    :param strides: cell sizes, [candidates, 1], in px.
+    :param anchors: number of candidates per cell.
     """
 
     origins: Floats
@@ -58,7 +58,7 @@ class Grid:
 
 
 def grid_of(candidates: int, height: int, width: int) -> Grid | None:
-    """Return the grid that gives so many candidates for a picture, or None where none does."""
+    """Return the grid with this many candidates for an image size, or None."""
     for strides in STRIDES:
         levels = [(stride, -(-height // stride), -(-width // stride)) for stride in strides]
         cells = sum(rows * columns for _, rows, columns in levels)
@@ -87,10 +87,10 @@ def corners_of(
     rows: Indices | None = None,
 ) -> Floats:
     """
-    Return boxes as left, top, right and bottom, in px of the input of the network.
+    Return boxes as left, top, right and bottom, in pixels of the network input.
 
     :param boxes: [n, 4].
-    :param grid: needed for `Form.CELL`, with the `rows` of the boxes in it; None: all.
+    :param grid: required for `Form.CELL`; `rows` selects the boxes' rows in it, None for all.
     """
     result = np.array(boxes, np.float64)
     if encoding.form is Form.CELL:
@@ -98,7 +98,7 @@ def corners_of(
         every = slice(None) if rows is None else rows
         strides = grid.strides[every]
         result[:, :2] = result[:, :2] * strides + grid.origins[every]
-        # What overflows is no box, and is refused as such.
+        # Boxes that overflow are rejected later.
         with np.errstate(over='ignore'):
             result[:, 2:] = np.exp(result[:, 2:]) * strides
     if encoding.form is Form.CORNERS_Y_FIRST:
@@ -119,12 +119,12 @@ def find_encoding(
     boxes: NDArray[Any], grid: Grid | None, height: int, width: int, forms: tuple[Form, ...]
 ) -> Encoding:
     """
-    Find out by the numbers how a network writes boxes.
+    Infer a network's box encoding from its output values.
 
-    With a grid, each box lies about its cell if it is read rightly, and elsewhere if not.
+    With a grid, only the correct encoding puts each box near its cell.
 
-    :param boxes: [candidates, 4], all that the network answered to one picture.
-    :param forms: those that come into question, the likeliest first.
+    :param boxes: [candidates, 4], the network's complete output for one image.
+    :param forms: possible forms, most likely first.
     """
     ordered = bool(len(boxes)) and (boxes[:, 2:] >= boxes[:, :2]).all(axis=1).mean() > 0.99
     if not ordered and len(forms) > 1:
@@ -144,7 +144,7 @@ def find_encoding(
         with np.errstate(invalid='ignore'):
             away = np.abs((corners[:, :2] + corners[:, 2:]) / 2.0 - middles) / grid.strides
         distances.append(float(np.median(np.nan_to_num(away, nan=np.inf))))
-    # Offsets near 0 also look like fractions near their cells, so those that come first win.
+    # Offsets near 0 also look like fractions near their cells, so prefer earlier encodings.
     return encodings[next(i for i, d in enumerate(distances) if d <= min(distances) + 1.0)]
 
 
@@ -152,12 +152,12 @@ def suppress(
     corners: Floats, scores: NDArray[Any], classes: Indices, overlap_max: float, count_max: int
 ) -> Indices:
     """
-    Return which boxes stay where of each thing only the best is to be kept, the best first.
+    Return the indices of the boxes that survive non-maximum suppression, best first.
 
-    A box goes if it overlaps a better one of its class by more than `overlap_max`, as the area of
-    their intersection over that of their union.
+    A box is dropped if its intersection over union with a better box of the same class exceeds
+    `overlap_max`.
     """
-    # By class, the best first. Classes do not meet, so a round takes the best of each at once.
+    # Sort by class, best first. Classes are independent, so each round keeps the best of each.
     left = np.lexsort((-scores, classes))
     sides = np.ascontiguousarray(corners.T)
     areas = (sides[2] - sides[0]) * (sides[3] - sides[1])

@@ -1,4 +1,4 @@
-"""A detector, its answers understood and ready to run."""
+"""A loaded detector with a recognised output layout."""
 
 from __future__ import annotations
 
@@ -28,18 +28,19 @@ from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
 from swarm_consensus.protocols.values import value
 
-# More candidates are too many to compare, and a sign of a threshold that is too low.
+# More candidates are too slow to compare and suggest that the threshold is too low.
 CANDIDATES_MAX = 3000
 
 
 @value
 class Thresholds:
     """
-    What is kept of the boxes of one picture.
+    Filter settings for the boxes of one image.
 
-    :param score_min: only boxes with a higher score.
-    :param overlap_max: of two boxes of one class with a larger share in common, the better one.
-    :param detections_max: so many, the best.
+    :param score_min: boxes must score above this value.
+    :param overlap_max: if two boxes of one class overlap more than this, only the better one is
+        kept.
+    :param detections_max: maximum number of boxes; the best are kept.
     """
 
     score_min: float
@@ -50,13 +51,13 @@ class Thresholds:
 @value
 class Boxes:
     """
-    What a detector found in a picture, the best first.
+    Detections in one image, best first.
 
-    :param corners: left, top, right and bottom in px of the picture, [n, 4].
+    :param corners: left, top, right and bottom in image pixels, [n, 4].
     :param scores: 0 to 1, [n].
-    :param classes: index of the label of each, [n].
-    :param refused: boxes that are none, such as those outside the picture.
-    :param reason: what is wrong with one of them; '' where there are none.
+    :param classes: label index of each box, [n].
+    :param refused: number of invalid boxes, such as those outside the image.
+    :param reason: why one of the boxes is invalid; '' if all are valid.
     """
 
     corners: Floats
@@ -70,10 +71,10 @@ class Detector:
     """
     A loaded detector with its preprocessor.
 
-    :param spec: what is declared; what it leaves open is taken from the model.
+    :param spec: declared settings; unset ones are taken from the model.
     :param content: as for `Model`.
-    :raises ModelError: with what is wrong and which parameter to change.
-    :ivar spec: with nothing left open.
+    :raises ModelError: describes the problem and which parameter to change.
+    :ivar spec: the fully resolved settings.
     :ivar published: the labels that detections can have.
     """
 
@@ -115,7 +116,7 @@ class Detector:
             brightest = metadata.pixels.brightest
         # A grid of cells is only valid for one input size.
         self._sides = sides if layout.grid is None else None
-        # The others of a batch stay empty.
+        # Only the first image of a batch is used; the others stay empty.
         first = pictures[:1] if self.batch > 1 else pictures
         self.preprocessor = ImagePreprocessor(
             self.spec, shape, opened.input_dtype, brightest, first, self._sides
@@ -129,7 +130,7 @@ class Detector:
         self._size = size
         self._feed = {self._opened.source.name: pictures}
         if SIZE_INPUT in others:
-            # Boxes are to be in pixels of the input, as those of other networks.
+            # Request boxes in input pixels, like those of other networks.
             self._feed[SIZE_INPUT] = np.array([size[::-1]] * self.batch, np.int64)
         if MASK_INPUT in others:
             # The mask may have a fixed size of its own. All ones marks every pixel as valid.
@@ -139,12 +140,12 @@ class Detector:
 
     @property
     def info(self) -> ModelInfo:
-        """Return what loading found out, with the providers that run the model now."""
+        """Return the model information, with the current execution providers."""
         return self._opened.refreshed(self._info)
 
     @property
     def description(self) -> str:
-        """Say in a line how the model is understood."""
+        """Return a one-line description of how the model is interpreted."""
         height, width = self._size
         layout, spec = self.layout, self.spec
         form = layout.encoding.form.value
@@ -164,9 +165,9 @@ class Detector:
 
     def run(self) -> list[NDArray[Any]]:
         """
-        Run the model on what the preprocessor holds; the interpreter is free meanwhile.
+        Run the model on the preprocessor's buffer; the GIL is released meanwhile.
 
-        :raises Exception: whatever onnxruntime raises; see `describe_error`.
+        :raises Exception: any onnxruntime error; see `describe_error`.
         """
         buffer = self.preprocessor.buffer
         if self._sides is not None and buffer is not self._feed[self._opened.source.name]:
@@ -176,7 +177,7 @@ class Detector:
 
     def read(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
         """
-        Return the boxes in an answer to the picture that was written last.
+        Decode the boxes from the output for the most recent image.
 
         :raises NonFiniteOutputError: see `Head.candidates`.
         :raises InvalidOutputError: see `Head.candidates`.
@@ -184,8 +185,8 @@ class Detector:
         layout = self.layout
         found = layout.head.candidates(answers, thresholds.score_min)
         scores, classes, written, rows = found.scores, found.classes, found.boxes, found.rows
-        # Unwanted classes go first, so that they do not count against the limits. Classes without
-        # a label stay, to be reported below.
+        # Drop unwanted classes first, so that they do not count against the limits. Keep unlabelled
+        # classes, which are reported below.
         unnamed = (classes < 0) | (classes >= len(self._is_published))
         keep = unnamed | self._is_published.take(classes, mode='clip')
         if not keep.all():
@@ -228,19 +229,19 @@ class Detector:
         return Boxes(corners, scores[kept], classes[kept], refused, reason)
 
     def _in_picture(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
-        """Bring boxes from the input to the picture, cut at its border; say which are left."""
+        """Map boxes to image pixels and clip them; also return a mask of non-empty boxes."""
         place = self.preprocessor.placement
         across, down = place.columns / place.to_columns, place.rows / place.to_rows
         corners = corners - (place.to_left, place.to_top, place.to_left, place.to_top)
         corners *= (across, down, across, down)
         corners[:, 0::2] = np.clip(corners[:, 0::2], 0, place.columns) + place.left
         corners[:, 1::2] = np.clip(corners[:, 1::2], 0, place.rows) + place.top
-        # Sides that single precision cannot tell apart are one: the network has no more.
+        # Compare in single precision, which is all that the network provides.
         single = corners.astype(np.float32)
         return corners, np.asarray((single[:, 2:] > single[:, :2]).all(axis=1))
 
     def _first_run(self, spec: Spec) -> list[Output]:
-        """Run on zeros, for the shapes of the answers and how boxes are written."""
+        """Run on zeros to find the output shapes and the box encoding."""
         known = [output.name for output in self._session.get_outputs()]
         if spec.output and spec.output not in known:
             raise ModelError(
@@ -256,12 +257,12 @@ class Detector:
         return [
             Output(name, answer)
             for name, answer in zip(self._names, answers, strict=True)
-            # A list or a mapping is no answer of a detector.
+            # Lists and mappings cannot be detector outputs.
             if isinstance(answer, np.ndarray) and answer.dtype.kind in 'fiu'
         ]
 
     def _warm_up(self) -> float:
-        """Run until memory and kernels are ready; return the time of the quickest run, s."""
+        """Warm up memory and kernels; return the fastest run time in seconds."""
         quickest = math.inf
         for _ in range(max(1, self.spec.warm_up_runs)):
             begun = time.perf_counter()
@@ -271,13 +272,13 @@ class Detector:
 
 
 def _size_is_free(spec: Spec, declared: Sequence[Axis]) -> bool:
-    """Whether neither the model nor the user fixes the size or shape of a channels-first input."""
+    """Return whether a channels-first input's size is fixed by neither model nor user."""
     fixed = spec.input_height or spec.input_width or spec.crop or 'fit' not in spec.auto
     return not fixed and [isinstance(axis, int) for axis in declared[-2:]] == [False, False]
 
 
 def _with_channels(spec: Spec, declared: Sequence[Axis]) -> Spec:
-    """Fill in the colours and the order of the axes from the shape of the input."""
+    """Infer the colour format and axis order from the input shape."""
     if len(declared) != 4:
         return spec
     if spec.layout is Layout.NCHW and declared[1] not in (1, 3) and declared[3] in (1, 3):
@@ -289,10 +290,10 @@ def _with_channels(spec: Spec, declared: Sequence[Axis]) -> Spec:
 
 
 def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata, takes_bytes: bool) -> Spec:
-    """Fill in how networks of this kind are fed, where the user leaves it open."""
+    """Fill unset preprocessing options with the defaults for this kind of network."""
     kind = layout.kind
     if 'fit' in spec.auto:
-        # Networks without cells have boxes of fixed places and shapes, or learn where to look.
+        # Networks without a grid use fixed anchor boxes or learned attention.
         if layout.grid is None and kind is not DetectorKind.END_TO_END:
             fit = Fit.STRETCH
         elif kind is DetectorKind.YOLOX or metadata.pads_corner:

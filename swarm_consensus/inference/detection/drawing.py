@@ -1,4 +1,4 @@
-"""Draws boxes into the picture in which they were found, for people."""
+"""Draws detections on their image for visualization."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.spec import Color, InputKind, Layout, Spec, Task
 
-# Between the hues of two classes, so that neighbours never look alike.
+# Hue step between classes, chosen so that neighbouring classes look different.
 HUE_STEP = 0.618
 
 
 def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint8]:
-    """Return a picture with its boxes, their labels and scores, as RGB [height, width, 3]."""
+    """Return an image with boxes, labels and scores, as RGB [height, width, 3]."""
     image = Image.fromarray(as_rgb(pixels))
     pen = ImageDraw.Draw(image)
     line = max(1, round(min(image.size) / 200))
     font = ImageFont.load_default(max(10, min(image.size) // 36))
-    # The best last, on top of the others.
+    # Draw the best box last, on top of the others.
     for corners, score, number in reversed(
         list(zip(boxes.corners.tolist(), boxes.scores, boxes.classes, strict=True))
     ):
@@ -41,7 +41,7 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
 
 
 def as_rgb(pixels: Pixels) -> NDArray[Any]:
-    """Return a picture of any encoding as RGB, uint8 [height, width, 3]."""
+    """Convert an image of any encoding to RGB, uint8 [height, width, 3]."""
     height, width = pixels.geometry.height, pixels.geometry.width
     spec = Spec(InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=Task.DETECTION)
     whole = ImagePreprocessor(spec, (height, width, 3), np.dtype(np.uint8))

@@ -1,8 +1,8 @@
 """
-How to read candidates for boxes out of the answers of a network: one class for each layout.
+Extraction of box candidates from network outputs, with one class per layout.
 
-A score below the threshold is dropped before anything else is done with its candidate, as nearly
-all of them are. Answers are those of one picture, without the axis of the batch.
+Candidates below the score threshold are dropped first, since that removes nearly all of them.
+Outputs are for one image, without the batch axis.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from swarm_consensus.protocols.values import value
 
 Answers = Sequence[NDArray[Any]]
 
-# By which rounding may bring a score beyond 0 or 1.
+# How far rounding may push a score outside 0..1.
 SCORE_TOLERANCE = 0.01
 
 
 @value
 class Candidates:
     """
-    What may be a thing, still as the network writes boxes.
+    Detection candidates, with boxes still in the network's encoding.
 
     :param boxes: [n, 4].
     :param scores: [n], 0 to 1.
     :param classes: [n].
-    :param rows: [n], the numbers of the candidates in the answer.
+    :param rows: [n], indices of the candidates in the output.
     """
 
     boxes: NDArray[Any]
@@ -43,24 +43,24 @@ class Candidates:
 
 
 class Head(Protocol):
-    """Reads answers of one layout."""
+    """Decoder for the outputs of one layout."""
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """
-        Return the candidates with higher scores.
+        Return the candidates that score above `score_min`.
 
-        :raises NonFiniteOutputError: scores are not numbers.
-        :raises InvalidOutputError: they are none between 0 and 1, or a class is no number of one.
+        :raises NonFiniteOutputError: a score is NaN.
+        :raises InvalidOutputError: a score is outside 0..1, or a class is not an integer.
         """
 
 
 @value
 class Table:
     """
-    All in one output: for each candidate its box, perhaps its objectness, and a score a label.
+    Single output with a box, optional objectness and per-label scores for each candidate.
 
-    :param across: candidates are columns, not rows.
-    :param objectness: it stands behind the box, and counts into each score.
+    :param across: whether candidates are columns instead of rows.
+    :param objectness: whether an objectness follows the box; it multiplies each score.
     :param multi_label: see `_labelled`.
     """
 
@@ -75,7 +75,7 @@ class Table:
         table = self._rows(answers)
         first = 5 if self.objectness else 4
         scores = table[:, first : first + self.labels]
-        # No score is above the objectness, which is one number to look at and not one a label.
+        # No score exceeds the objectness, so filter on that single value first.
         best = table[:, 4] if self.objectness else scores.max(axis=1)
         rows = above(best, score_min, self.activation)
         rows, classes, found = _labelled(scores, rows, score_min, self.activation, self.multi_label)
@@ -92,7 +92,7 @@ class Table:
 
 @value
 class Final:
-    """One output with the boxes that are left: corners, score and class of each."""
+    """Single output with the final boxes: corners, score and class of each."""
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
@@ -106,7 +106,7 @@ class Scored:
     """
     Boxes in one output, and a score for each label in another.
 
-    :param first: column of the first label; the one before it, if any, is the background.
+    :param first: column of the first label; a preceding column is the background.
     :param background: labels that mean background; they never count as the best label of a box.
     """
 
@@ -120,7 +120,7 @@ class Scored:
         scores = as_single(answers[1])
         activation = self.activation
         if activation is Activation.SOFTMAX:
-            # Each depends on all others of its candidate, also on that for no thing.
+            # The softmax needs all columns of a candidate, including the background.
             shares = np.exp(scores - scores.max(axis=1, keepdims=True))
             scores = shares / shares.sum(axis=1, keepdims=True)
             activation = Activation.NONE
@@ -129,7 +129,7 @@ class Scored:
             scores = scores.copy()
             scores[:, self.background] = -np.inf
         rows = above(scores.max(axis=1), score_min, activation)
-        # Transformers that score each label by itself are trained and judged with all of them.
+        # Transformers with per-label sigmoids are trained and evaluated as multi-label.
         multi_label = activation is Activation.SIGMOID
         rows, classes, found = _labelled(scores, rows, score_min, activation, multi_label)
         return Candidates(answers[0][rows], found, classes, rows)
@@ -138,10 +138,10 @@ class Scored:
 @value
 class Listed:
     """
-    The boxes that are left, with their scores and their classes in outputs of their own.
+    Final boxes, with their scores and classes in separate outputs.
 
-    :param counted: one more output says how many of them there are.
-    :param first_class: number of the class that the first label names.
+    :param counted: whether an additional output gives the number of boxes.
+    :param first_class: class index of the first label.
     """
 
     counted: bool = False
@@ -161,9 +161,9 @@ def _labelled(
     scores: NDArray[Any], rows: Indices, score_min: float, activation: Activation, multi_label: bool
 ) -> tuple[Indices, Indices, NDArray[Any]]:
     """
-    Return row, class and activated score of what some candidates may be.
+    Return the row, class and activated score of the given candidates.
 
-    :param multi_label: each label above the threshold counts, and not only the best one.
+    :param multi_label: keep every label above the threshold, not just the best one.
     """
     if multi_label:
         places, classes = np.divmod(above(scores[rows], score_min, activation), scores.shape[1])
@@ -174,16 +174,16 @@ def _labelled(
 
 
 def as_single(numbers: NDArray[Any]) -> NDArray[Any]:
-    """Return numbers in single precision; half of it is slow to work with."""
+    """Convert to single precision, because half precision is slow."""
     return numbers if numbers.dtype == np.float32 else numbers.astype(np.float32)
 
 
 def above(scores: NDArray[Any], score_min: float, activation: Activation) -> Indices:
     """
-    Return where a score, once activated, is above the threshold.
+    Return the indices of the scores that exceed the threshold after activation.
 
-    :raises NonFiniteOutputError: one is nan.
-    :raises InvalidOutputError: one is above 1.
+    :raises NonFiniteOutputError: a score is NaN.
+    :raises InvalidOutputError: a score is above 1.
     """
     if activation is Activation.SIGMOID:
         if score_min <= 0.0:
@@ -192,7 +192,7 @@ def above(scores: NDArray[Any], score_min: float, activation: Activation) -> Ind
             score_min = math.inf
         else:
             score_min = math.log(score_min / (1.0 - score_min))
-    # Nan is the largest of numbers to numpy.
+    # numpy's max propagates NaN.
     largest = float(scores.max(initial=-np.inf))
     if math.isnan(largest):
         raise NonFiniteOutputError('the model answered with scores that are not numbers')
@@ -202,7 +202,7 @@ def above(scores: NDArray[Any], score_min: float, activation: Activation) -> Ind
 
 
 def activated(scores: NDArray[Any], activation: Activation) -> NDArray[Any]:
-    """Make scores of what a network answered."""
+    """Apply the activation to raw network outputs."""
     if activation is not Activation.SIGMOID:
         return scores
     with np.errstate(over='ignore'):
@@ -211,9 +211,9 @@ def activated(scores: NDArray[Any], activation: Activation) -> NDArray[Any]:
 
 def whole(classes: NDArray[Any]) -> Indices:
     """
-    Return classes as whole numbers.
+    Convert classes to integers.
 
-    :raises InvalidOutputError: they are none.
+    :raises InvalidOutputError: a class is not an integer.
     """
     numbers = np.rint(np.nan_to_num(classes, nan=0.5, posinf=0.5, neginf=0.5)).astype(np.intp)
     if (numbers != classes).any():

@@ -1,9 +1,8 @@
 """
-Finds out which layout the answers of a detector have: by their shapes and names, by what its file
-says of itself, and by how many labels there are.
+Recognition of a detector's output layout from output shapes and names, model metadata and the
+number of labels.
 
-What the numbers of a first run are used for is only how boxes and scores are written within a
-layout.
+The values of a first run only determine how boxes and scores are encoded within a layout.
 """
 
 from __future__ import annotations
@@ -24,10 +23,10 @@ from swarm_consensus.inference.shapes import show
 from swarm_consensus.inference.spec import Activation, DetectorKind
 from swarm_consensus.protocols.values import value
 
-# More boxes than these are not what is left after suppression.
+# An output with more boxes than this has not been suppressed yet.
 FINAL_MAX = 1000
 FINAL_COLUMNS = 6
-# Networks that leave it open by their shapes, by what their files call them.
+# Layouts by network name in the metadata, for ambiguous output shapes.
 NETWORKS = {
     'yolov10': DetectorKind.END_TO_END,
     'yolo26': DetectorKind.END_TO_END,
@@ -36,7 +35,7 @@ NETWORKS = {
     'yolov5': DetectorKind.YOLOV5,
     'yolox': DetectorKind.YOLOX,
 }
-# Tasks whose candidates have more numbers behind the scores.
+# Tasks whose candidates have extra values after the scores.
 LONGER_TASKS = ('segment', 'pose')
 # The names that RF-DETR gives its boxes and logits; older exports have no metadata.
 RFDETR_OUTPUTS = ('dets', 'labels')
@@ -44,7 +43,7 @@ RFDETR_OUTPUTS = ('dets', 'labels')
 
 @value
 class Output:
-    """What a network answered in its first run, under the name of the output."""
+    """A named output from the network's first run."""
 
     name: str
     answer: NDArray[Any]
@@ -53,16 +52,16 @@ class Output:
 @value
 class AnswerLayout:
     """
-    How answers are read.
+    Description of how to decode a detector's outputs.
 
-    :param outputs: names of those that `head` needs, in its order.
-    :param batched: whether answers have an axis for the batch.
-    :param encoding: how boxes are written.
-    :param suppressed: whether of each thing only one box is left.
-    :param candidates: how many boxes there are before anything is dropped.
-    :param grid: the cells that they belong to; None: there are none.
-    :param imagenet: networks of this layout are trained with ImageNet's mean and deviation.
-    :param guess: what was guessed and how to settle it; '' if nothing was.
+    :param outputs: names of the outputs that `head` needs, in order.
+    :param batched: whether the outputs have a batch axis.
+    :param encoding: box encoding.
+    :param suppressed: whether the network already returns only one box per object.
+    :param candidates: number of boxes before filtering.
+    :param grid: grid cells of the candidates; None if there is no grid.
+    :param imagenet: whether such networks are trained with ImageNet's mean and standard deviation.
+    :param guess: what was guessed and how to confirm it; '' if nothing was.
     """
 
     kind: DetectorKind
@@ -80,9 +79,9 @@ class AnswerLayout:
 @value
 class _Fit:
     """
-    A layout that an output may have by its shape.
+    A layout that matches an output's shape.
 
-    :param labels: how many labels it is for; 0: any number.
+    :param labels: number of labels that it implies; 0 means any.
     """
 
     kind: DetectorKind
@@ -99,12 +98,12 @@ def recognise(
     width: int,
 ) -> AnswerLayout:
     """
-    Find the layout of a network's answers.
+    Find the layout of a network's outputs.
 
     :param wanted: the layout that the user declares.
-    :param metadata: with the activation that the user declares, if any.
-    :param height: of the network's input, in px, like `width`.
-    :raises ModelError: none fits, or more than one; says what to add or change.
+    :param metadata: model metadata, including any activation that the user declares.
+    :param height: height of the network input in px; `width` is its width.
+    :raises ModelError: no layout or several layouts match; the message suggests a fix.
     """
     if metadata.task == TURNED_TASK:
         raise ModelError('the model answers with turned boxes: take one that answers with upright')
@@ -121,7 +120,7 @@ def recognise(
             continue
         longer = metadata.task in LONGER_TASKS
         fits = list(_fits(output.answer.shape[-2:], height, width, longer))
-        # There are more candidates than numbers for each.
+        # Assume that there are more candidates than values per candidate.
         upright = output.answer.shape[-2] > output.answer.shape[-1]
         known += [fit.labels for fit in fits if fit.labels and fit.across is not upright]
         fits = [fit for fit in fits if _suits(fit, wanted, len(labels), longer)]
@@ -133,9 +132,9 @@ def recognise(
 
 def _fits(shape: Sequence[int], height: int, width: int, longer: bool) -> Iterator[_Fit]:
     """
-    Yield what a table may be, whatever the labels.
+    Yield the layouts that match a table's shape, for any number of labels.
 
-    :param longer: candidates have more numbers than boxes need.
+    :param longer: whether candidates have extra values after the scores.
     """
     for across in (False, True):
         candidates, columns = reversed(shape) if across else shape
@@ -144,7 +143,7 @@ def _fits(shape: Sequence[int], height: int, width: int, longer: bool) -> Iterat
         grid = grid_of(candidates, height, width)
         anchors = 0 if grid is None else grid.anchors
         if across:
-            # Objectness is only known from tables with candidates as rows.
+            # Objectness occurs only in tables with candidates as rows.
             yield _Fit(DetectorKind.YOLOV8, columns - 4, across)
             continue
         more = longer and columns > FINAL_COLUMNS
@@ -168,7 +167,7 @@ def _suits(fit: _Fit, wanted: DetectorKind, labels: int, longer: bool) -> bool:
 
 
 def _only_one(fits: list[_Fit], output: Output, metadata: Metadata) -> _Fit:
-    """Return the layout that the file says, where the shape leaves more than one."""
+    """Use the metadata to choose between layouts that match the same shape."""
     kinds = {fit.kind for fit in fits}
     if len(kinds) > 1:
         said = {kind for name, kind in NETWORKS.items() if name in metadata.network}
@@ -186,7 +185,7 @@ def _only_one(fits: list[_Fit], output: Output, metadata: Metadata) -> _Fit:
 
 
 def _ends_in_classes(answer: NDArray[Any]) -> bool:
-    """Whether the last column has whole numbers, which scores never are all of them."""
+    """Return whether the last column is all integers, which scores never are."""
     return bool((answer[..., -1] == np.rint(answer[..., -1])).all())
 
 
@@ -207,10 +206,10 @@ def _table(
             forms: tuple[Form, ...] = (Form.CORNERS, Form.CENTRE)
             encoding = find_encoding(table[:, :4], None, height, width, forms)
         if encoding.fractions:
-            # So newer exports of RT-DETR write what is left.
+            # Newer RT-DETR exports write their final boxes this way.
             kind = DetectorKind.RTDETR
         else:
-            # Pixels are corners, also where YOLO26 turns unlikely boxes inside out.
+            # Pixel boxes are corners, even though YOLO26 inverts some low-scoring boxes.
             encoding = Encoding(Form.CORNERS)
     else:
         objectness = fit.kind in (DetectorKind.YOLOV5, DetectorKind.YOLOX)
@@ -235,11 +234,11 @@ def _table(
     )
 
 
-# -- boxes and scores in outputs of their own -----------------------------------------------------
+# -- boxes and scores in separate outputs ----------------------------------------------------------
 
 
 def _boxes(outputs: Sequence[Output]) -> Output | None:
-    """Return the output that has boxes and nothing else; None: there is none."""
+    """Return the output that contains only boxes, or None if there is none."""
     found = [o for o in outputs if o.answer.ndim in (2, 3) and o.answer.shape[-1] == 4]
     found = [o for o in found if _named(o, 'box', 'dets')] or found
     return found[0] if found and len(outputs) > 1 else None
@@ -252,7 +251,7 @@ def _scores(boxes: Output, outputs: Sequence[Output]) -> list[Output]:
 
 
 def _are_logits(numbers: NDArray[Any]) -> bool:
-    """Whether numbers are no scores from 0 to 1 yet."""
+    """Return whether any value is outside the score range 0..1."""
     low, high = numbers.min(initial=0.0), numbers.max(initial=0.0)
     return bool(low < -SCORE_TOLERANCE or high > 1.0 + SCORE_TOLERANCE)
 
@@ -266,7 +265,7 @@ def _set_of_outputs(
     height: int,
     width: int,
 ) -> AnswerLayout | None:
-    """Return the layout of answers whose boxes are an output of their own; None: they are not."""
+    """Return the layout of a model with a separate box output, or None if none matches."""
     if not labels or wanted not in (DetectorKind.AUTO, DetectorKind.SSD, DetectorKind.DETR):
         return None
     scores = _scores(boxes, outputs)
@@ -287,7 +286,7 @@ def _set_of_outputs(
         kind=DetectorKind.SSD,
         outputs=tuple(o.name for o in (boxes, certain[0], classes[0], *counts[:1])),
         batched=boxes.answer.ndim == 3,
-        # TensorFlow counts classes from 1, and 0 is what is no thing.
+        # TensorFlow numbers classes from 1; 0 is the background.
         head=Listed(bool(counts), int(first)),
         encoding=Encoding(Form.CORNERS_Y_FIRST, True) if y_first else Encoding(Form.CORNERS, None),
         suppressed=True,
@@ -311,7 +310,7 @@ def _scored(
     batched = boxes.answer.ndim == 3
     table = boxes.answer[0] if batched else boxes.answer
     blank = scores.answer[0] if batched else scores.answer
-    # Some exports have the activation in their graph, whatever their configuration says.
+    # Some exports include the activation in their graph, regardless of their configuration.
     head, guess = find_scoring(blank, labels, metadata.activation if raw else Activation.NONE)
     rfdetr = (boxes.name, scores.name) == RFDETR_OUTPUTS
     spare = blank.shape[-1] > len(labels)

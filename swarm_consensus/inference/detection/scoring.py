@@ -1,9 +1,9 @@
 """
-Finds out how the class scores of a detector are written: activation and background column.
+Recognition of a detector's score encoding: activation and background column.
 
-Shapes do not tell: DETR has C + 1 logits for a softmax, and RF-DETR has C + 1 for sigmoids. Without
-metadata, the output for a blank image decides, because nearly all its candidates are background. A
-softmax must put them into one column, whereas sigmoids are low in all columns.
+Shapes are ambiguous: DETR has C + 1 logits for a softmax, and RF-DETR has C + 1 for sigmoids.
+Without metadata, the output for a blank image decides, because nearly all its candidates are
+background. A softmax must put them into one column, whereas sigmoids are low in all columns.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarm_consensus.inference.spec import Activation
 # A column is the background if its median on a blank image is above these. Sigmoid networks have
 # logits of about -4 there; the logarithm of a softmax is just below 0.
 BACKGROUND_LOGIT_MIN, BACKGROUND_SCORE_MIN = -1.0, 0.5
-# The median of fewer candidates says nothing about the background.
+# With fewer candidates, the median does not identify the background.
 CANDIDATES_MIN = 10
 
 
@@ -29,10 +29,10 @@ def find_scoring(
     blank: NDArray[Any], labels: Sequence[str], activation: Activation | None
 ) -> tuple[Scored, str]:
     """
-    Return the head for an output of class scores, and what was guessed; '' if nothing was.
+    Return the head for an output of class scores, and any guesses made, or ''.
 
     :param blank: the output for a blank image, [candidates, labels or labels + 1].
-    :param activation: None: the output has logits for an unknown activation.
+    :param activation: activation of the scores; None if they are logits for an unknown one.
     """
     columns = blank.shape[1]
     spare = columns > len(labels)
@@ -71,13 +71,13 @@ def find_scoring(
 
 
 def _dominant_column(blank: NDArray[Any], activation: Activation | None) -> int | None:
-    """Return the column that is high for most candidates; None if there is none."""
+    """Return the column that is high for most candidates, or None if there is none."""
     if not len(blank):
         return None
     medians = np.median(as_single(blank), axis=0)
     column = int(medians.argmax())
     if activation is Activation.SOFTMAX:
-        # Only the differences between the logits of a softmax have a meaning.
+        # Only the differences between softmax logits are meaningful.
         return column if (blank.argmax(axis=1) == column).mean() > 0.5 else None
     limit = BACKGROUND_SCORE_MIN if activation is Activation.NONE else BACKGROUND_LOGIT_MIN
     return column if medians[column] > limit else None

@@ -1,7 +1,7 @@
 """
-One map of objects that all robots agree on, without a server.
+A serverless object map that all robots agree on.
 
-Each robot tells the others its tracks (pages.py, publisher.py). From the same tracks each robot
-finds the same objects (association.py, identities.py), whatever the order in which they came. The
-pages travel as items of `protocols.fusion.relay`: of each robot the newest of each page counts.
+Each robot sends its tracks to the others (pages.py, publisher.py). Given the same tracks, every
+robot derives the same objects (association.py, identities.py), regardless of arrival order. Pages
+are sent as items of `protocols.fusion.relay`, where the newest version of each robot's page wins.
 """

@@ -1,8 +1,8 @@
 """
-Objects of other robots that one has looked for in vain.
+Negative evidence for objects that peers report but this robot does not detect.
 
-A robot tells the others only what it has seen. So where it sees nothing of what another one has
-told, it says that, too: else a false detection of one robot would stay in the map for ever.
+Tracks report only detections, so a robot also reports when it fails to see a peer's object.
+Otherwise one robot's false detection would stay in the map forever.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ from swarm_consensus.perception.tracker import Tracks
 Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 
-# A robot that has looked for long may still be one that cannot see this object: less than what a
-# sure track weighs, so it takes two of them.
+# A robot may be unable to see an object however long it looks, so this cap is below the weight of a
+# certain track: removal takes two robots.
 EVIDENCE_MAX = 5.0
-# Where an object may be, in standard deviations along each axis.
+# Sample offsets around an object, in standard deviations along each axis.
 AROUND = 2.0 * np.concatenate((np.zeros((1, 3)), np.eye(3), -np.eye(3)))
-# What of its own a robot sees there may be the object, in standard deviations.
+# A local track within this many standard deviations may be the object.
 NEAR = 3.0
 
 
 @dataclass(frozen=True, slots=True)
 class Sight:
     """
-    How well a robot sees.
+    Detection model of a robot.
 
-    :param detection_probability: that a thing in view is detected.
-    :param lasting_s: looks that follow closer upon each other show much the same.
+    :param detection_probability: probability that an object in view is detected.
+    :param lasting_s: observations closer together in time than this are largely redundant.
     """
 
     detection_probability: float = 0.9
@@ -43,11 +43,11 @@ class Sight:
 
 
 class Absences:
-    """What one robot has looked for in vain."""
+    """One robot's evidence that objects are absent."""
 
     def __init__(self, sight: Sight) -> None:
         self._sight = sight
-        # By id: when the robot last looked, in us, and the evidence.
+        # Time of the last observation in us and the evidence, by object ID.
         self._found: dict[int, tuple[int, float]] = {}
 
     def look(
@@ -60,12 +60,12 @@ class Absences:
         spread: Floats,
     ) -> None:
         """
-        Count a look at objects that this robot has no track of.
+        Add evidence against visible objects for which this robot has no track.
 
-        :param own: all that the robot has any sign of.
-        :param ids: of the objects.
-        :param places: of the objects, [objects, 3].
-        :param spread: standard deviation of a place, [objects].
+        :param own: all of this robot's tracks, including tentative ones.
+        :param ids: object IDs.
+        :param places: object positions, [objects, 3].
+        :param spread: standard deviation of each position, [objects].
         """
         self._found = {each: self._found[each] for each in ids.tolist() if each in self._found}
         if not len(ids):
@@ -87,7 +87,7 @@ class Absences:
             self._found[each] = (stamp_us, min(evidence + news * worth, EVIDENCE_MAX))
 
     def denials(self, stamp_us: int) -> tuple[Denial, ...]:
-        """Return what to tell the others."""
+        """Return the denials to send to the other robots."""
         found = sorted(self._found.items(), key=lambda each: -each[1][1])[:DENIED_MAX]
         return tuple(
             Denial(each, max(stamp_us - looked, 0) // 1000, round(evidence / ODDS_STEP))

@@ -1,15 +1,15 @@
 """
-How the frames of two robots lie to each other, by the objects that both have seen.
+Estimation of the transform between two robots' frames from shared objects.
 
-Frames stand upright, so two objects fix a transform. Each two pairs of objects that may be the same
-and are equally far apart in both frames give one (pairwise consistency, as in Mangelson, Dominic,
-Eustice and Vasudevan, "Pairwise consistent measurement set maximization for robust multi-robot map
-merging", 2018), and the one counts that explains the objects best.
+Frames are upright, so two objects determine a transform. Any two candidate matches that are equally
+far apart in both frames yield one (pairwise consistency, as in Mangelson, Dominic, Eustice and
+Vasudevan, "Pairwise consistent measurement set maximization for robust multi-robot map merging",
+2018). The transform that best explains the objects wins.
 
-Two places can look alike. So a transform is only believed if the objects that it brings together
-are much more than chance would, among all transforms that there could be (a Bayes factor, by
-Laplace's approximation), and more than under any other transform. How far each robot may be off
-about an object counts: a pair that has to fit exactly says more than one that may be a metre off.
+Two areas can look similar. A transform is therefore accepted only if its matches are much more
+likely than chance over all possible transforms (a Bayes factor, by Laplace's approximation), and
+more likely than under any other transform. Uncertainty matters: a pair that must fit exactly is
+stronger evidence than one that may be a metre off.
 """
 
 from __future__ import annotations
@@ -26,12 +26,14 @@ Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 Flags = NDArray[np.bool_]
 
-# The surest objects are enough to find a transform, and its cost grows with the fourth power.
+# The most certain objects suffice to find a transform, and the cost grows with the fourth power of
+# their number.
 OBJECTS_MAX, CANDIDATES_MAX = 20, 3_000
 ROUNDS = 5
-# Squared distance in which two places of one object fall 999 times in 1,000 (chi-square, 2 axes).
+# 99.9 % gate on the squared distance between two positions of one object (chi-square, 2 degrees of
+# freedom).
 GATE = 13.82
-# Transforms that bring an object to places no farther apart than so many deviations are one.
+# Transforms that map an object to within this many standard deviations count as the same.
 SAME = 4.0
 LOG_2PI = math.log(2.0 * math.pi)
 
@@ -39,14 +41,14 @@ LOG_2PI = math.log(2.0 * math.pi)
 @dataclass(frozen=True, slots=True)
 class AlignmentSettings:
     """
-    When a transform is believed.
+    Thresholds for accepting a transform.
 
-    :param error: of all places beside what robots say of them: standard deviation along an axis, m.
-    :param evidence_min: for a transform against chance, as log-ratio.
-    :param lead_min: for it against any other one.
-    :param matches_min: objects that have to come together.
-    :param common: share of the objects in a place known to both robots that both have seen.
-    :param apart_min: two objects that are nearer to each other say too little of the heading, in m.
+    :param error: per-axis standard deviation added to all reported positions, in m.
+    :param evidence_min: minimum log-ratio of a transform against chance.
+    :param lead_min: minimum log-ratio against any other transform.
+    :param matches_min: minimum number of matched objects.
+    :param common: fraction of the objects in a shared area that both robots have seen.
+    :param apart_min: minimum distance in m between two objects used to determine the heading.
     """
 
     error: float = 0.07
@@ -60,11 +62,11 @@ class AlignmentSettings:
 @dataclass(frozen=True, slots=True)
 class Landmarks:
     """
-    Objects in the frame of one robot, the surest first.
+    Objects in one robot's frame, most certain first.
 
     :param places: [objects, 2], in m.
     :param beliefs: probability of each label, [objects, labels], the same labels for both robots.
-    :param deviations: how far each may be off: standard deviation along an axis, [objects], in m.
+    :param deviations: per-axis standard deviation of each position in m, [objects].
     """
 
     places: Floats
@@ -75,29 +77,29 @@ class Landmarks:
         return len(self.places)
 
     def first(self, count: int) -> Landmarks:
-        """Return the surest of them."""
+        """Return the `count` most certain landmarks."""
         return self.take(slice(count))
 
     def take(self, which: Integers | slice) -> Landmarks:
-        """Return some of them."""
+        """Return the selected landmarks."""
         return Landmarks(self.places[which], self.beliefs[which], self.deviations[which])
 
 
 def deviations(covariances: Floats) -> Floats:
-    """Return how far places may be off along a level axis, [n], from [n, 2 or 3, 2 or 3]."""
+    """Return horizontal standard deviations [n] from covariances [n, 2 or 3, 2 or 3]."""
     return np.asarray(np.sqrt(np.trace(covariances[:, :2, :2], axis1=1, axis2=2) / 2.0))
 
 
 @dataclass(frozen=True, slots=True)
 class Alignment:
     """
-    Where one frame is in another.
+    Planar transform from a source frame to a target frame.
 
-    :param heading: of the one in the other, in rad.
-    :param shift: of its origin, [2].
-    :param matches: pairs of objects that are the same.
-    :param deviation: standard deviation of the shift at the middle of these, in m.
-    :param turn_deviation: of the heading.
+    :param heading: heading of the source frame in the target frame, in rad.
+    :param shift: position of the source origin in the target frame, [2].
+    :param matches: index pairs of matched objects.
+    :param deviation: standard deviation of the shift at the centre of the matches, in m.
+    :param turn_deviation: standard deviation of the heading.
     """
 
     heading: float
@@ -108,12 +110,12 @@ class Alignment:
 
     @property
     def rotation(self) -> Floats:
-        """Return the matrix that turns directions of the one frame into the other."""
+        """Return the rotation matrix from the source frame to the target frame."""
         cosine, sine = math.cos(self.heading), math.sin(self.heading)
         return np.array([[cosine, -sine], [sine, cosine]])
 
     def after(self, first: Alignment) -> Alignment:
-        """Return one transform that does `first`, then this one."""
+        """Return the transform that applies `first`, then this one."""
         return Alignment(
             self.heading + first.heading,
             self.apply(first.shift[None])[0],
@@ -123,7 +125,7 @@ class Alignment:
         )
 
     def inverse(self) -> Alignment:
-        """Return the way back."""
+        """Return the inverse transform."""
         return Alignment(
             -self.heading,
             -self.shift @ self.rotation,
@@ -133,19 +135,20 @@ class Alignment:
         )
 
     def apply(self, places: Floats) -> Floats:
-        """Return places [n, 2] of the one frame in the other."""
+        """Transform positions [n, 2] from the source frame to the target frame."""
         return np.asarray(places @ self.rotation.T + self.shift)
 
 
 @dataclass(frozen=True, slots=True)
 class _Pairs:
     """
-    Places that may be the same in the frames of two robots.
+    Candidate matches between the objects of two robots.
 
-    :param rows: number of the object of the one robot, [pairs]; `columns` of the other one.
-    :param mine: places in the frame of the one robot, [pairs, 2]; `theirs` in that of the other.
-    :param variances: of the way between them, along an axis.
-    :param worth: log-ratio of one thing in just one place to two by chance.
+    :param rows: object indices of the first robot, [pairs]; `columns` has those of the second.
+    :param mine: positions in the first robot's frame, [pairs, 2]; `theirs` has those in the
+        second's.
+    :param variances: per-axis variance of the offset between the two positions.
+    :param worth: log-ratio of one object versus a chance coincidence, for an exact fit.
     """
 
     rows: Integers
@@ -156,13 +159,13 @@ class _Pairs:
     worth: Floats
 
     def worths(self, moved: Floats) -> Floats:
-        """Return the log-ratio of pairs with `mine` in these places, [..., pairs]; not below 0."""
+        """Return the pairs' log-ratios [..., pairs] with `mine` at `moved`, at least 0."""
         distances = ((moved - self.theirs) ** 2).sum(axis=-1) / self.variances
         worths = np.maximum(self.worth - distances / 2.0, 0.0)
         return np.asarray(np.where(distances <= GATE, worths, 0.0))
 
     def totals(self, worths: Floats) -> Floats:
-        """Return the most that pairs [..., pairs] are worth if each thing has one partner."""
+        """Return an upper bound on the total of `worths` [..., pairs] if matched one-to-one."""
         found = []
         for numbers in (self.rows, self.columns):
             order = np.argsort(numbers, kind='stable')
@@ -172,7 +175,7 @@ class _Pairs:
 
 
 def _pairs(settings: AlignmentSettings, one: Landmarks, other: Landmarks) -> _Pairs:
-    """Return all pairs that say anything."""
+    """Return all candidate matches with a positive log-ratio."""
     variances = one.deviations[:, None] ** 2 + other.deviations**2 + 2.0 * settings.error**2
     same = one.beliefs @ other.beliefs.T * one.beliefs.shape[1]
     density = max(len(each) / _area(each.places, settings.apart_min) for each in (one, other))
@@ -186,13 +189,13 @@ def _pairs(settings: AlignmentSettings, one: Landmarks, other: Landmarks) -> _Pa
 
 
 def _area(places: Floats, around: float) -> float:
-    """Return the size of the surroundings of some places, in m2."""
+    """Return the area of the padded bounding box of some positions, in m2."""
     width, depth = (np.ptp(places, axis=0) + 2.0 * around).tolist()
     return float(width * depth)
 
 
 def align(settings: AlignmentSettings, one: Landmarks, other: Landmarks) -> Alignment | None:
-    """Return where the frame of `one` is in that of `other`; None: that is not clear."""
+    """Return the transform from `one` to `other`, or None if it is uncertain."""
     if min(len(one), len(other)) < settings.matches_min:
         return None
     pairs = _pairs(settings, one.first(OBJECTS_MAX), other.first(OBJECTS_MAX))
@@ -219,7 +222,7 @@ def align(settings: AlignmentSettings, one: Landmarks, other: Landmarks) -> Alig
 def followed(
     settings: AlignmentSettings, one: Landmarks, other: Landmarks, before: Alignment
 ) -> Alignment | None:
-    """Return a known transform as it is by now; None: the objects do not bear it out any more."""
+    """Refit a known transform; return None if the objects no longer support it."""
     if not len(one) or not len(other):
         return None
     pairs = _pairs(settings, one, other)
@@ -230,7 +233,7 @@ def followed(
 
 
 def _candidates(settings: AlignmentSettings, pairs: _Pairs) -> tuple[Floats, Floats]:
-    """Return the transforms by which two pairs of places come together: headings and shifts."""
+    """Return the headings and shifts of the transforms that align two candidate matches."""
     ways = pairs.mine[:, None] - pairs.mine
     their_ways = pairs.theirs[:, None] - pairs.theirs
     far, their_far = np.linalg.norm(ways, axis=2), np.linalg.norm(their_ways, axis=2)
@@ -239,7 +242,7 @@ def _candidates(settings: AlignmentSettings, pairs: _Pairs) -> tuple[Floats, Flo
     fits &= np.minimum(far, their_far) >= settings.apart_min
     start, end = np.nonzero(np.triu(fits))
     if len(start) > CANDIDATES_MAX:
-        # The heading is clearest between places that are far apart and well known.
+        # Distant, well-localized objects determine the heading best.
         blur = spread[start, end] / far[start, end] ** 2
         chosen = np.argsort(blur, kind='stable')[:CANDIDATES_MAX]
         start, end = start[chosen], end[chosen]
@@ -258,7 +261,7 @@ def _candidates(settings: AlignmentSettings, pairs: _Pairs) -> tuple[Floats, Flo
 def _refined(
     settings: AlignmentSettings, pairs: _Pairs, heading: float, shift: Floats
 ) -> Alignment | None:
-    """Return the transform that fits best to all places that it brings together."""
+    """Refine a transform by iteratively fitting it to all its matches."""
     found = Alignment(heading, shift, (), math.inf, math.inf)
     before: list[int] = []
     for _ in range(ROUNDS):
@@ -278,10 +281,10 @@ def _refined(
 
 def fitted(mine: Floats, theirs: Floats, variances: Floats | None = None) -> Alignment:
     """
-    Return the transform with the least square distances (Umeyama, 1991, in the plane).
+    Return the planar least-squares transform (Umeyama, 1991).
 
-    :param mine: at least two places, [places, 2], which are `theirs` in the other frame.
-    :param variances: of the ways between them; None: all are the same and not known.
+    :param mine: at least two positions, [places, 2], matching `theirs` in the other frame.
+    :param variances: variances of the residuals; None if they are equal and unknown.
     """
     weights = np.ones(len(mine)) if variances is None else 1.0 / variances
     total = float(weights.sum())
@@ -294,7 +297,7 @@ def fitted(mine: Floats, theirs: Floats, variances: Floats | None = None) -> Ali
     found = Alignment(heading, np.zeros(2), (), 0.0, 0.0)
     shift = their_middle - found.rotation @ middle
     apart = theirs - (mine @ found.rotation.T + shift)
-    # Each pair gives two numbers, the transform takes three.
+    # Each pair gives two equations, and the transform has three parameters.
     variance = float(weights @ (apart**2).sum(axis=1)) / max(2 * len(mine) - 3, 1)
     if variances is not None:
         variance = max(variance, 1.0)
@@ -307,12 +310,12 @@ def fitted(mine: Floats, theirs: Floats, variances: Floats | None = None) -> Ali
 def _evidence(
     settings: AlignmentSettings, one: Landmarks, other: Landmarks, pairs: _Pairs, found: Alignment
 ) -> float:
-    """Return by how much likelier the places are with a transform than by chance, as log-ratio."""
+    """Return the log-likelihood ratio of a transform against chance."""
     rows, columns = np.array(found.matches, np.int64).T
     moved = found.apply(one.places)
     chosen = np.isin(pairs.rows * len(other) + pairs.columns, rows * len(other) + columns)
     worth = float(pairs.worths(found.apply(pairs.mine))[chosen].sum())
-    # What has no partner although both robots know its surroundings speaks against it.
+    # Unmatched objects in an area that both robots know count against the transform.
     unseen = min(
         int(_inside(np.delete(places, matched, axis=0), others).sum())
         for places, others, matched in (
@@ -320,7 +323,7 @@ def _evidence(
         )
     )  # fmt: skip
     worth += len(found.matches) * math.log(settings.common) + unseen * math.log1p(-settings.common)
-    # Of all transforms that bring the two together somewhere, these are as good as this one.
+    # Weigh the volume of equally good transforms against that of all that make the maps overlap.
     widths = np.ptp(one.places, axis=0).max() + np.ptp(other.places, axis=0)
     volume = 2.0 * math.pi * float((widths + settings.apart_min).prod())
     good = (2.0 * math.pi) ** 1.5 * found.deviation**2 * found.turn_deviation
@@ -328,5 +331,5 @@ def _evidence(
 
 
 def _inside(places: Floats, others: Floats) -> Flags:
-    """Return which places have others on all sides."""
+    """Return which positions lie within the bounding box of `others`."""
     return np.asarray(((places >= others.min(axis=0)) & (places <= others.max(axis=0))).all(axis=1))

@@ -1,16 +1,15 @@
 """
-Which tracks of all robots are one object.
+Association of all robots' tracks into objects.
 
-Of each robot at most one track belongs to an object. The best partition of the tracks is sought by
-one optimal assignment after another: the tracks of one robot to the objects that those of the
-others make, robot by robot, until nothing changes (iterated two-dimensional assignment, as in Deb,
-Yeddanapudi, Pattipati and Bar-Shalom, "A generalized S-D assignment algorithm for
-multisensor-multitarget state estimation", 1997). Tracks that are not near each other have nothing
-to do with each other, so each neighbourhood is solved by itself. Where robots take their tracks for
-one object already, and no other track is near, there is nothing to solve: so the cost grows with
-the tracks, and not with the pairs of them.
+An object has at most one track per robot. The partition is optimized by repeatedly assigning one
+robot's tracks to the objects formed by the other robots' tracks, until nothing changes (iterated
+two-dimensional assignment, as in Deb, Yeddanapudi, Pattipati and Bar-Shalom, "A generalized S-D
+assignment algorithm for multisensor-multitarget state estimation", 1997). Distant tracks are
+independent, so each neighbourhood is solved separately. Tracks that already claim the same object
+and have no other track nearby are skipped, so the cost grows with the number of tracks, not of
+pairs.
 
-Two tracks are worth joining where one object explains their places and labels better than two do.
+Two tracks are joined if one object explains their positions and labels better than two.
 """
 
 from __future__ import annotations
@@ -30,13 +29,13 @@ ROUNDS_MAX = 8
 @dataclass(frozen=True, slots=True)
 class AssociationSettings:
     """
-    What is known of the robots and their surroundings.
+    Settings for track association.
 
-    :param robot_error: standard deviation of what is common to all places of one robot near
-        by, along each axis: its own pose, its camera, in m.
-    :param density: objects of any label per cubic metre, where there are some.
-    :param label_error: how often a robot is sure of a wrong label.
-    :param new_density: objects per cubic metre that come into view and were never seen before.
+    :param robot_error: per-axis standard deviation of the error shared by one robot's nearby
+        positions (pose and camera), in m.
+    :param density: objects of any label per cubic metre, in occupied areas.
+    :param label_error: probability that a robot is certain of a wrong label.
+    :param new_density: previously unseen objects that come into view, per cubic metre.
     """
 
     robot_error: float = 0.05
@@ -48,7 +47,7 @@ class AssociationSettings:
 @dataclass(frozen=True, slots=True)
 class Fused:
     """
-    What several robots say together of some objects.
+    Object estimates fused from several robots' tracks.
 
     :param positions: [objects, 3].
     :param covariances: [objects, 3, 3].
@@ -62,7 +61,7 @@ class Fused:
 
 class _Sums:
     """
-    What tracks say together, object by object, as sums to which each track adds its part.
+    Per-object sums in information form, to which each track contributes.
 
     :ivar members: how many tracks each object has.
     """
@@ -74,21 +73,21 @@ class _Sums:
         self.likely = softened(settings, tracks.beliefs)
         information = inverse(self.spread)
         pull = np.einsum('nij,nj->ni', information, tracks.positions)
-        # A row for each track: its information, the pull of its place, the logs of its labels.
+        # One row per track: information matrix, information vector and label log-probabilities.
         self._parts = np.concatenate((information.reshape(-1, 9), pull, np.log(self.likely)), 1)
         self._sums = np.zeros((count, self._parts.shape[1]))
         self.members = np.zeros(count, np.int64)
 
     def add(self, tracks: Integers, objects: Integers, sign: int = 1) -> None:
-        """Put tracks to objects; with sign -1: take them away."""
+        """Add tracks to objects, or remove them if `sign` is -1."""
         self._sums += sign * totals(self._parts[tracks], objects, len(self._sums))
         self.members += sign * np.bincount(objects, minlength=len(self.members))
 
     def fused(self, objects: Integers, without: Integers | None = None) -> Fused:
         """
-        Return what some objects are, each with a track.
+        Return the fused estimates of objects, each of which must have a track.
 
-        :param without: a track of each object that is left out; then it has another one.
+        :param without: one track per object to exclude; each object must have another one.
         """
         sums = self._sums[objects]
         if without is not None:
@@ -104,9 +103,9 @@ class _Sums:
 
     def worths(self, tracks: Integers, objects: Integers, belong: bool = False) -> Floats:
         """
-        Return by how much one object explains each track and its object better than two do.
+        Return the log-ratio that each track and its object are one object versus two.
 
-        :param belong: the tracks belong to these objects, which are to be judged without them.
+        :param belong: the tracks are already members, so evaluate the objects without them.
         """
         found = self.fused(objects, tracks if belong else None)
         distance, density = distance_and_density(
@@ -127,10 +126,10 @@ def totals(rows: Floats, groups: Integers, count: int) -> Floats:
 
 def fused(settings: AssociationSettings, tracks: Estimates, groups: Integers, count: int) -> Fused:
     """
-    Return what tracks say together, each once.
+    Fuse tracks into objects, counting each track once.
 
-    :param groups: object of each track.
-    :param count: of objects, each with a track.
+    :param groups: object index of each track.
+    :param count: number of objects; each must have a track.
     """
     sums = _Sums(settings, tracks, count)
     sums.add(np.arange(len(tracks)), groups)
@@ -140,14 +139,14 @@ def fused(settings: AssociationSettings, tracks: Estimates, groups: Integers, co
 def places_by_others(
     settings: AssociationSettings, tracks: Estimates, which: Integers, groups: Integers
 ) -> Floats:
-    """Return for some tracks where the others of their object have it, [which, 3]."""
+    """Return each selected track's position fused from its object's other tracks, [which, 3]."""
     sums = _Sums(settings, tracks, int(groups.max()) + 1)
     sums.add(np.arange(len(tracks)), groups)
     return sums.fused(groups[which], which).positions
 
 
 def returns(settings: AssociationSettings, tracks: Estimates) -> Floats:
-    """Return by how much each further track explains the first better than a new object does."""
+    """Return the log-ratio that the first track is each other track versus a new object."""
     others = np.arange(1, len(tracks))
     sums = _Sums(replace(settings, density=settings.new_density), tracks, len(tracks))
     sums.add(others, others)
@@ -155,13 +154,13 @@ def returns(settings: AssociationSettings, tracks: Estimates) -> Floats:
 
 
 def softened(settings: AssociationSettings, beliefs: Floats) -> Floats:
-    """Return probabilities of labels that leave each a chance: a robot may be sure and wrong."""
+    """Smooth label probabilities, since a robot may be certain and still wrong."""
     error = settings.label_error
     return np.asarray((1.0 - error) * beliefs + error / beliefs.shape[1])
 
 
 def associate(settings: AssociationSettings, tracks: Estimates) -> Integers:
-    """Return the object of each track: numbers from 0 on, in the order of their first tracks."""
+    """Return each track's object index, numbered from 0 in order of first appearance."""
     groups, disputed = _claimed(settings, tracks)
     if disputed.all():
         return _partition(settings, tracks)
@@ -172,9 +171,10 @@ def associate(settings: AssociationSettings, tracks: Estimates) -> Integers:
 
 def _claimed(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers, Flags]:
     """
-    Return which tracks their robots take for one object, and for which that is not clear.
+    Group tracks by their claimed object ID, and flag the disputed ones.
 
-    It is clear where they all fit, each robot has one at most, and none of another object is near.
+    A group is undisputed if all its tracks fit, each robot has at most one, and no other object's
+    track is near.
     """
     count, robots = len(tracks), len(tracks.robots)
     claims = np.array(
@@ -193,7 +193,7 @@ def _claimed(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers
     sums.add(shared, groups[shared])
     fits = sums.worths(shared, groups[shared], belong=True) > 0.0
     disputed[groups[shared[~fits]]] = True
-    # Around each object a ball that holds its tracks, and how far these reach beyond it.
+    # Compute a bounding sphere around each object's tracks, and their reach beyond it.
     centres = totals(tracks.positions, groups, objects) / members[:, None]
     radius, reach = np.zeros(objects), np.zeros(objects)
     np.maximum.at(radius, groups, np.linalg.norm(tracks.positions - centres[groups], axis=1))
@@ -207,7 +207,7 @@ def _claimed(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers
 
 
 def _partition(settings: AssociationSettings, tracks: Estimates) -> Integers:
-    """Return the object of each track, whatever their robots take them for."""
+    """Return each track's object index, ignoring the claimed IDs."""
     count = len(tracks)
     groups = np.arange(count)
     first, second = _neighbours(settings, tracks)
@@ -219,14 +219,14 @@ def _partition(settings: AssociationSettings, tracks: Estimates) -> Integers:
     first, second = first[open_], second[open_]
     if not len(first):
         return _in_order(groups)
-    # Of each robot its tracks that have neighbours, and the pairs of these.
+    # Per robot: its tracks that have neighbours, and their neighbour pairs.
     owners = tracks.owners[first]
     bounds = np.flatnonzero(np.diff(owners)) + 1
     robots = [
         (np.unique(mine), mine, others)
         for mine, others in zip(np.split(first, bounds), np.split(second, bounds), strict=True)
     ]
-    # Numbers of objects that are not those of settled tracks.
+    # Object numbers that settled tracks do not use.
     free = np.ones(count, np.bool_)
     free[groups[groups >= 0]] = False
     for _ in range(ROUNDS_MAX):
@@ -247,9 +247,9 @@ def _partition(settings: AssociationSettings, tracks: Estimates) -> Integers:
 
 def _clear(sums: _Sums, groups: Integers, first: Integers, second: Integers) -> Integers:
     """
-    Return the objects of the tracks for which there is no question, and -1 for all others.
+    Return the object index of each unambiguous track, and -1 for all others.
 
-    Those are neighbourhoods to which each robot has one track at most, and all of these fit.
+    A neighbourhood is unambiguous if it has at most one track per robot and all of them fit.
 
     :param groups: a number for each track.
     """
@@ -278,9 +278,9 @@ def _clear(sums: _Sums, groups: Integers, first: Integers, second: Integers) -> 
 
 def _place(sums: _Sums, groups: Integers, rows: Integers, others: Integers) -> None:
     """
-    Put tracks of one robot to the objects that their neighbours belong to, if any fits.
+    Assign one robot's tracks to their neighbours' objects, where they fit.
 
-    :param rows: a track for each pair of neighbours, and in `others` the neighbour.
+    :param rows: the track of each neighbour pair; `others` holds the neighbour.
     """
     known = groups[others] >= 0
     pairs = np.unique(rows[known] * len(groups) + groups[others[known]])
@@ -295,7 +295,7 @@ def _place(sums: _Sums, groups: Integers, rows: Integers, others: Integers) -> N
 
 
 def _in_order(groups: Integers) -> Integers:
-    """Return groups numbered by where each occurs first."""
+    """Renumber groups in order of first appearance."""
     _, first, place = np.unique(groups, return_index=True, return_inverse=True)
     rank = np.empty(len(first), np.int64)
     rank[np.argsort(first)] = np.arange(len(first))
@@ -304,17 +304,17 @@ def _in_order(groups: Integers) -> Integers:
 
 def _neighbours(settings: AssociationSettings, tracks: Estimates) -> tuple[Integers, Integers]:
     """
-    Return the pairs of tracks of different robots whose places may be the same.
+    Return the pairs of tracks from different robots whose positions may coincide.
 
-    Each pair is there both ways; those of one robot stand together, in the order of the robots.
+    Each pair appears in both directions, sorted by robot.
     """
     reach = _reach(settings, tracks)
-    # Whoever has the farther reach finds the other one.
+    # The track with the larger reach finds the other one.
     first, second = _beside(tracks.positions, math.sqrt(2.0) * reach)
     apart = tracks.positions[first] - tracks.positions[second]
     near = (apart**2).sum(axis=1) <= reach[first] ** 2 + reach[second] ** 2
     near &= tracks.owners[first] != tracks.owners[second]
-    # Each pair once: which is the first one of the two does not matter yet.
+    # Deduplicate the pairs; their direction does not matter yet.
     pairs = np.unique(
         np.minimum(first[near], second[near]) * len(tracks) + np.maximum(first[near], second[near])
     )
@@ -330,14 +330,14 @@ def _neighbours(settings: AssociationSettings, tracks: Estimates) -> tuple[Integ
 
 
 def _reach(settings: AssociationSettings, tracks: Estimates) -> Floats:
-    """Return the reach of each track: two that are farther apart than both (hypot) are not near."""
-    # No eigenvalue of a matrix is larger than its largest row.
+    """Return each track's reach; tracks beyond the hypot of their reaches are not near."""
+    # No eigenvalue of a matrix exceeds its largest absolute row sum.
     variances = np.abs(tracks.covariances).sum(axis=2).max(axis=1, initial=0.0)
     return np.asarray(np.sqrt(GATE * (variances + settings.robot_error**2)))
 
 
 def _beside(places: Floats, reach: Floats) -> tuple[Integers, Integers]:
-    """Return pairs of places, each with itself, too, where one reaches the other along x."""
+    """Return index pairs, including self-pairs, that are within reach along x."""
     order = np.argsort(places[:, 0], kind='stable')
     along = places[order, 0]
     begin = np.searchsorted(along, along - reach[order], side='left')

@@ -1,8 +1,8 @@
 """
-What all robots say of their tracks, as arrays.
+The tracks reported by all robots, as arrays.
 
-Each robot that holds the same pages has the same arrays: robots in the order of their names, tracks
-in that of their numbers, all of them predicted to the newest stamp.
+Robots that hold the same pages have the same arrays: robots are sorted by name, tracks by number,
+and all are predicted to the newest stamp.
 """
 
 from __future__ import annotations
@@ -30,12 +30,13 @@ Floats = NDArray[np.float64]
 Integers = NDArray[np.int64]
 Flags = NDArray[np.bool_]
 
-# Over what time a velocity is believed; what is older stays where that led.
+# Decay time of a velocity; an older track stays at the position this predicts.
 STEADY_S = 3.0
 US = 1_000_000
-# Who has not detected a thing for so long may no longer know where it is.
+# A track counts as lost after this long without a detection.
 LOST_MS = 1_000
-# Of a robot whose tracks are in the map that all have: older than any frame that robots find.
+# Placement of a robot whose tracks are in the shared `map` frame; older than any frame that robots
+# create.
 IN_MAP = Placement(0, '', 0, (0, 0), 0, 0, 0)
 
 
@@ -44,20 +45,21 @@ class Estimates:
     """
     Tracks of some robots.
 
-    :param robots: names, sorted.
-    :param owners: place in `robots`, [tracks].
-    :param stamps_us: time to which each is predicted.
-    :param seen_us: when it was last detected.
-    :param lost: whether that was long before its robot last had news of it.
+    :param robots: sorted robot names.
+    :param owners: index into `robots`, [tracks].
+    :param stamps_us: time to which each track is predicted.
+    :param seen_us: time of each track's last detection.
+    :param lost: whether the last detection was long before the track's latest report.
     :param positions: [tracks, 3], in m.
     :param covariances: [tracks, 3, 3].
-    :param sizes: along each axis, [tracks, 3]; 0: not known.
-    :param velocities: [tracks, 3]; 0 where a track rests.
+    :param sizes: size along each axis, [tracks, 3]; 0 if unknown.
+    :param velocities: [tracks, 3]; 0 for stationary tracks.
     :param speed_deviations: standard deviation of each component of the velocity.
-    :param log_odds: that there is such a thing.
-    :param labels: sorted.
-    :param beliefs: probability of each label, and of all others at the end: [tracks, labels + 1].
-    :param ids: of the object that its robot takes it for, with the aliases.
+    :param log_odds: log-odds that the object exists.
+    :param labels: sorted label names.
+    :param beliefs: label probabilities, with all other labels in the last column: [tracks, labels +
+        1].
+    :param ids: object ID that the robot claims for each track, followed by its aliases.
     """
 
     robots: tuple[str, ...]
@@ -81,11 +83,11 @@ class Estimates:
 
     @property
     def astray(self) -> Flags:
-        """Return which tracks were lost while they moved."""
+        """Return which tracks were lost while moving."""
         return self.lost & (self.speed_deviations > 0.0)
 
     def take(self, which: Integers | Flags) -> Estimates:
-        """Return some of them."""
+        """Return the selected tracks."""
         chosen = np.arange(len(self))[which]
         return replace(
             self,
@@ -94,7 +96,7 @@ class Estimates:
         )
 
     def predicted(self, stamp_us: int) -> Estimates:
-        """Return them as they are expected at a time."""
+        """Return the tracks predicted to a given time."""
         steps = np.maximum(stamp_us - self.stamps_us, 0) / US
         way = STEADY_S * (1.0 - np.exp(-steps / STEADY_S))
         covariances = self.covariances.copy()
@@ -124,10 +126,10 @@ _COLUMNS = 20
 @dataclass(frozen=True, slots=True)
 class _Reported:
     """
-    Tracks of one robot in the whole numbers of its pages; all robots' are converted at once.
+    One robot's tracks in the integer units of its pages, for batch conversion.
 
     :param table: a row for each track, [tracks, _COLUMNS].
-    :param shares: probability of each of the labels, and 0 at the end.
+    :param shares: probability of each label, with a final column of zeros.
     """
 
     table: Integers
@@ -137,7 +139,7 @@ class _Reported:
 
 
 def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...]) -> _Reported:
-    """Return tracks, each with the page that it stands on, in the order given."""
+    """Convert (page, track) pairs to a table, in the given order."""
     columns = {name: column for column, name in enumerate(labels)}
     shares = np.zeros((len(rows), len(labels) + 1))
     for row, (page, track) in enumerate(rows):
@@ -162,7 +164,7 @@ def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...])
 
 
 def _settled(pages: Mapping[int, Page]) -> _Reported:
-    """Return the tracks of one robot as they stand on their own pages."""
+    """Return one robot's tracks as reported on their own pages."""
     own = [page for number, page in pages.items() if number and page.tracks]
     rows = [(page, track) for page in own for track in page.tracks]
     rows.sort(key=lambda row: row[1].number)
@@ -170,7 +172,7 @@ def _settled(pages: Mapping[int, Page]) -> _Reported:
 
 
 def _renewed(known: _Reported, first: Page) -> _Reported:
-    """Return the tracks of one robot with the newer states that its first page has of some."""
+    """Return one robot's tracks, updated with the newer states on its first page."""
     numbers, stamps = known.table[:, _NUMBER].tolist(), known.table[:, _STAMP].tolist()
     places = {number: row for row, number in enumerate(numbers)}
     rows = [
@@ -191,7 +193,7 @@ def _renewed(known: _Reported, first: Page) -> _Reported:
 
 
 def _estimates(robots: tuple[str, ...], parts: Sequence[_Reported]) -> Estimates:
-    """Return what robots have reported, a part for each."""
+    """Convert the reports, one per robot, to estimates."""
     labels, beliefs = _common_labels([(part.labels, part.shares) for part in parts])
     beliefs[:, -1] = np.maximum(1.0 - beliefs.sum(axis=1), 0.0)
     beliefs /= np.maximum(beliefs.sum(axis=1, keepdims=True), 1e-9)
@@ -225,7 +227,7 @@ def _covariances(steps: Integers, skews: Floats) -> Floats:
 
 
 def joined(parts: list[Estimates]) -> Estimates:
-    """Return the tracks of several robots, given in the order of their names."""
+    """Concatenate the tracks of several robots, given in name order."""
     labels, beliefs = _common_labels([(part.labels, part.beliefs) for part in parts])
     arrays = {
         name: np.concatenate([getattr(part, name) for part in parts])
@@ -245,13 +247,13 @@ def joined(parts: list[Estimates]) -> Estimates:
 def _common_labels(
     parts: Sequence[tuple[tuple[str, ...], Floats]],
 ) -> tuple[tuple[str, ...], Floats]:
-    """Return all labels that some tracks name, and what each track says of these."""
+    """Return the union of all labels, and each track's beliefs over them."""
     labels = tuple(sorted({name for own, _ in parts for name in own}))
     return labels, np.concatenate([_widened(own, beliefs, labels) for own, beliefs in parts])
 
 
 def _widened(own: tuple[str, ...], beliefs: Floats, labels: tuple[str, ...]) -> Floats:
-    """Return beliefs with a column for each of more labels, and that for all others."""
+    """Expand beliefs to a larger label set, keeping the column for all other labels."""
     if own == labels:
         return beliefs
     columns = {name: column for column, name in enumerate(labels)}
@@ -264,23 +266,23 @@ class TeamTracks:
     """
     The newest pages of all robots, this one included.
 
-    :ivar version: grows with each change.
+    :ivar version: counter that increases with each change.
     """
 
     def __init__(self) -> None:
         self._pages: dict[str, dict[int, Page]] = {}
-        # Boot, and number of the frame that its tracks are in.
+        # Boot number and frame number of each robot's tracks.
         self._boots: dict[str, tuple[int, int]] = {}
-        # By robot: its tracks as on their own pages, and with what the first page has newer.
+        # Tracks by robot: as on their own pages, and updated from the first page.
         self._settled: dict[str, _Reported] = {}
         self._parts: dict[str, _Reported] = {}
         self.version = 0
 
     def put(self, robot: str, boot: int, number: int, page: Page) -> bool:
         """
-        Take in a page, newer than all before it of its robot, boot and number.
+        Store a page, which must be the newest for its robot, boot and number.
 
-        :returns: whether it counts; one of an earlier boot or frame does not.
+        :returns: whether it was accepted; a page from an earlier boot or frame is not.
         """
         begun = boot, page.frame
         if begun < self._boots.get(robot, (0, 0)):
@@ -297,14 +299,14 @@ class TeamTracks:
         return True
 
     def forget(self, robot: str) -> None:
-        """Let go of all that a robot has said."""
+        """Drop all pages of a robot."""
         if self._pages.pop(robot, None) is not None:
             self._parts.pop(robot, None)
             self._settled.pop(robot, None)
             self.version += 1
 
     def silent(self, since_us: int) -> list[str]:
-        """Return the robots that have said nothing since a time, by their stamps."""
+        """Return the robots whose newest page is stamped before a given time."""
         return [
             name
             for name, pages in self._pages.items()
@@ -313,15 +315,15 @@ class TeamTracks:
 
     @property
     def robots(self) -> tuple[str, ...]:
-        """Return the robots that have said anything, sorted."""
+        """Return the sorted names of the robots that have pages."""
         return tuple(sorted(self._pages))
 
     def first_pages(self) -> dict[str, Page]:
-        """Return the first page of each robot that has one, by name in order."""
+        """Return the first page of each robot that has one, sorted by robot name."""
         return {name: self._pages[name][0] for name in self.robots if 0 in self._pages[name]}
 
     def placements(self) -> dict[str, Placement | None]:
-        """Return where the frame of each robot is, as it says; None: it does not know."""
+        """Return each robot's reported frame placement; None if it is unknown."""
         found: dict[str, Placement | None] = {}
         for name, pages in self._pages.items():
             placed = pages[0].placed if 0 in pages else ()
@@ -329,11 +331,11 @@ class TeamTracks:
         return found
 
     def frame(self, robot: str) -> int:
-        """Return the number of the frame that the tracks of a robot are in; 0: the map, or none."""
+        """Return the frame number of a robot's tracks; 0 for the map or an unknown robot."""
         return self._boots.get(robot, (0, 0))[1]
 
     def denied(self) -> dict[int, list[tuple[str, int, Denial]]]:
-        """Return what robots have looked for in vain, by id: robot, when it last looked, denial."""
+        """Return (robot, last observation time, denial) entries by object ID."""
         found: dict[int, list[tuple[str, int, Denial]]] = {}
         for name, page in self.first_pages().items():
             for denial in page.denied:
@@ -342,7 +344,7 @@ class TeamTracks:
         return found
 
     def estimates(self) -> Estimates | None:
-        """Return the tracks of all, predicted to the newest stamp; None: there are none."""
+        """Return all tracks predicted to the newest stamp, or None without any pages."""
         for name, pages in self._pages.items():
             if name not in self._parts:
                 if name not in self._settled:

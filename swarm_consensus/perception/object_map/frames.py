@@ -1,10 +1,10 @@
 """
-Where the frames of robots are in that of the map.
+Placement of the robots' frames in the map frame.
 
-Robots that have a map in common say their tracks in that. A robot that has only odometry has a
-frame of its own, and says where that is in the common one as soon as it knows (landmark_frames.py).
-So every robot that holds the same pages has the same map. The common frame is not that of any
-robot: it lasts when the one that has founded it starts again.
+Robots that share a map report their tracks in it. An odometry-only robot uses its own frame, and
+reports its placement in the common frame once it is known (landmark_frames.py). Robots that hold
+the same pages thus have the same map. The common frame belongs to no robot, so it survives a
+restart of its founder.
 """
 
 from __future__ import annotations
@@ -18,21 +18,22 @@ from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.estimates import Estimates
 from swarm_consensus.perception.object_map.pages import ANGLE_RAD, LENGTH_M, Page, Placement
 
-# Name of a common frame: when it was founded, and by which robot. The older one counts.
+# Name of a common frame: its creation time and founding robot. The older frame wins.
 FrameName = tuple[int, str]
-# Numbers on a page have such bounds.
+# Range limit of the numbers on a page.
 LIMIT = 2**31 - 1
 
 
 @dataclass(frozen=True, slots=True)
 class Told:
     """
-    What all robots say, this one included.
+    The reports of all robots, including this one.
 
-    :param tracks: each in the frame of its robot; None: there are none.
-    :param placements: where these frames are, as far as their robots know.
-    :param frame: number of the frame in which this robot has said its tracks; 0: it has said none.
-    :param first_pages: of all robots, with their poses.
+    :param tracks: tracks, each in its robot's frame; None if no robot has reported.
+    :param placements: placements of these frames, where known.
+    :param frame: number of the frame in which this robot reported its tracks; 0 if it has not
+        reported.
+    :param first_pages: first page of each robot, which includes its pose.
     """
 
     tracks: Estimates | None
@@ -42,12 +43,12 @@ class Told:
 
 
 def frame_name(placed: Placement) -> FrameName:
-    """Return the common frame that a robot means."""
+    """Return the name of the common frame that a placement refers to."""
     return placed.founded_us, placed.founder
 
 
 def placement(frame: FrameName, since_us: int, way: Alignment) -> Placement:
-    """Return what a robot says of the way from its frame to a common one."""
+    """Encode the transform from a robot's frame to a common frame as a placement."""
     x, y = (round(each / LENGTH_M) for each in way.shift.tolist())
     turn = float(np.arctan2(np.sin(way.heading), np.cos(way.heading)))
     return Placement(
@@ -65,7 +66,7 @@ def _whole(number: float, step: float) -> int:
 
 
 def way_of(placed: Placement) -> Alignment:
-    """Return the way from the frame of a robot to the common one."""
+    """Return the transform from a robot's frame to the common frame."""
     return Alignment(
         placed.heading * ANGLE_RAD,
         np.array(placed.shift) * LENGTH_M,
@@ -77,9 +78,9 @@ def way_of(placed: Placement) -> Alignment:
 
 def ways(placements: Mapping[str, Placement | None], robot: str) -> dict[str, Alignment]:
     """
-    Return where the frames of robots are in that of the map, as far as that is known.
+    Return the known transforms from robot frames to the map frame.
 
-    :param robot: whose map it is for. Its frame counts; else the oldest one.
+    :param robot: robot whose common frame is used; if it has none, the oldest frame is used.
     """
     known = {name: each for name, each in placements.items() if each is not None}
     if not known:
@@ -89,7 +90,7 @@ def ways(placements: Mapping[str, Placement | None], robot: str) -> dict[str, Al
 
 
 def moved(tracks: Estimates, ways: Mapping[str, Alignment]) -> Estimates:
-    """Return tracks in the common frame; those of robots whose frame is not known are left out."""
+    """Transform tracks to the common frame, omitting robots with unknown placement."""
     tracks = tracks.take(np.isin(tracks.owners, [
         owner for owner, name in enumerate(tracks.robots) if name in ways
     ]))  # fmt: skip

@@ -1,12 +1,11 @@
 """
-One id for each object, the same on all robots, with no one who hands them out.
+Object IDs that all robots agree on without a central allocator.
 
-Each robot says with its tracks which object it takes each of them for. Where the tracks of an
-object name several ids, as after a split of the swarm, the smallest remains, and the others are its
-aliases. An id that several objects claim, as after a wrong match, belongs to the one with most
-tracks behind it. In both cases robots that have lost a thing have a say only if nobody sees it: it
-may be elsewhere by now. The rest follows: robots take over what came out, so all claims become the
-same.
+Each robot claims an object ID for each of its tracks. If an object's tracks claim several IDs, as
+after a network partition, the smallest wins and the others become aliases. If several objects claim
+one ID, as after a wrong match, the one with the most tracks keeps it. In both cases, robots that
+have lost the object count only if no robot sees it, since it may have moved. Robots then adopt the
+result, so all claims converge.
 """
 
 from __future__ import annotations
@@ -21,20 +20,20 @@ import numpy as np
 from swarm_consensus.perception.object_map.estimates import Flags, Floats, Integers
 from swarm_consensus.perception.object_map.pages import ALIASES_MAX, ID_MAX
 
-# An object that comes back is sought among so many that are gone.
+# Maximum number of past objects remembered for reidentification.
 REMEMBERED_MAX = 500
-# A new id is larger than all that are known, so that the smallest is the oldest; but no robot can
-# use up all ids by a large one.
+# New IDs exceed all known ones, so that the smallest is the oldest. This limit keeps one robot from
+# exhausting the IDs with a huge one.
 LEAP_MAX = 1_000
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
     """
-    The name of an object.
+    The ID and aliases of an object.
 
-    :param id: 0: it has none yet.
-    :param aliases: ids by which it was known before, sorted.
+    :param id: object ID; 0 if it has none yet.
+    :param aliases: former IDs, sorted.
     """
 
     id: int
@@ -47,13 +46,13 @@ def identities(
     """
     Return the identity of each object.
 
-    :param groups: object of each track, in the order of robots and numbers.
-    :param claims: ids that the robot of each track takes it for.
-    :param lost: whether that robot has not seen it for a while.
+    :param groups: object index of each track, ordered by robot and track number.
+    :param claims: IDs that each track's robot claims for it.
+    :param lost: whether each track has been undetected for a while.
     """
-    # One vote of a robot that sees it is more than those of all that do not.
+    # One vote from a robot that sees the object outweighs all votes from robots that do not.
     weights = np.where(lost, 1, len(groups) + 1).tolist()
-    # Most robots say the same of an object.
+    # Count identical ballots together, since most robots agree.
     alike = Counter(zip(groups.tolist(), claims, weights, strict=True))
     ballots = [(group, claim, times * weight) for (group, claim, weight), times in alike.items()]
     main = _winners(ballots, slice(1))
@@ -76,23 +75,23 @@ def _winners(
     ballots: Sequence[tuple[int, tuple[int, ...], int]], which: slice
 ) -> dict[int, tuple[int, int]]:
     """
-    Return the object with most votes for each id, and these; of equals, that of the first track.
+    Return the winning object and its votes for each ID; the first track wins ties.
 
-    :param ballots: object, the ids that are claimed for it, and with how many votes.
-    :param which: of these ids count.
+    :param ballots: tuples of object, claimed IDs and number of votes.
+    :param which: slice of the claimed IDs to count.
     """
     votes: dict[int, dict[int, int]] = {}
     for group, claim, weight in ballots:
         for claimed in claim[which]:
             objects = votes.setdefault(claimed, {})
             objects[group] = objects.get(group, 0) + weight
-    # `max` takes the first of equals.
+    # On a tie, `max` returns the first item.
     return {claimed: max(each.items(), key=itemgetter(1)) for claimed, each in votes.items()}
 
 
 @dataclass(frozen=True, slots=True)
 class Remembered:
-    """An object that was known, so that it has its id again when it comes back."""
+    """A previously known object, stored so that it regains its ID when it returns."""
 
     id: int
     label: str
@@ -101,10 +100,11 @@ class Remembered:
 
 class Names:
     """
-    The ids that one robot gives to objects that have none.
+    One robot's allocator of IDs for new objects.
 
-    :param place: of the robot among `robots`, from 0; robots that count in steps never meet.
-    :param remembered: what an earlier boot knew.
+    :param place: 0-based index of this robot; IDs advance in steps of `robots`, so they never
+        collide.
+    :param remembered: objects saved by an earlier boot.
     """
 
     def __init__(self, place: int, robots: int, remembered: Sequence[Remembered] = ()) -> None:
@@ -113,7 +113,7 @@ class Names:
         self._known = {each.id: each for each in remembered}
 
     def remember(self, each: Remembered) -> None:
-        """Keep an object in mind; of too many, those go that were seen longest ago."""
+        """Remember an object, evicting the least recently seen one if there are too many."""
         self._known.pop(each.id, None)
         self._known[each.id] = each
         if len(self._known) > REMEMBERED_MAX:
@@ -121,10 +121,10 @@ class Names:
 
     def move(self, way: Callable[[Floats], Floats] | None) -> None:
         """
-        Go on in another frame.
+        Switch to another frame.
 
-        :param way: from the places [objects, 2] before to those there; None: it is not known, so
-            all objects get new ids.
+        :param way: maps old positions [objects, 2] to the new frame; None if unknown, so all
+            objects get new IDs.
         """
         known = self.remembered()
         if way is None:
@@ -139,15 +139,15 @@ class Names:
             }
 
     def remembered(self) -> tuple[Remembered, ...]:
-        """Return what the next boot should know."""
+        """Return the objects to save for the next boot."""
         return tuple(self._known.values())
 
     def name(self, label: str, position: Floats, reach: float, taken: set[int]) -> int:
         """
-        Return the id of an object: that of the one that was there before, or a new one.
+        Return the ID of a matching remembered object, or allocate a new one.
 
-        :param reach: how far away that may have been, in m.
-        :param taken: ids of objects that are there.
+        :param reach: maximum distance to the remembered object, in m.
+        :param taken: IDs of the objects that are present.
         """
         best, nearest = 0, reach
         for each in self._known.values():

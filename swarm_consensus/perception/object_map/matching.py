@@ -1,7 +1,7 @@
 """
-From the tracks of all robots to objects: which are one, what they are, and whether they are there.
+Fusion of all robots' tracks into objects: association, labels and existence.
 
-All of it depends on what robots have told, and on nothing else.
+The result depends only on the robots' reports.
 """
 
 from __future__ import annotations
@@ -18,27 +18,27 @@ from swarm_consensus.perception.object_map.identities import Identity, identitie
 from swarm_consensus.perception.object_map.pages import ODDS_STEP, Denial
 from swarm_consensus.perception.object_map.reliability import Doubt, agreeing, inventors
 
-# Beyond these nothing gets surer.
+# Maximum magnitude of the log-odds.
 LOG_ODDS_MAX = 15.0
 # Probability that a tracked object is still in its place. It takes two denials to outweigh this.
 PRESENT = 0.999
-# By id: robots that have looked for the object in vain, when they last did, and what they say.
+# Denials by object ID: the robot, the time of its last observation, and the denial.
 Denials = Mapping[int, Sequence[tuple[str, int, Denial]]]
 
 
 @dataclass(frozen=True, slots=True)
 class Objects:
     """
-    Things that exist more probably than not, in the order of their ids.
+    Objects that are more likely present than not, ordered by ID.
 
     :param stamp_us: time to which they are predicted.
     :param positions: [objects, 3], in m; with covariances [objects, 3, 3].
-    :param sizes: along each axis, [objects, 3]; 0: not known.
+    :param sizes: size along each axis, [objects, 3]; 0 if unknown.
     :param velocities: [objects, 3].
-    :param existence: probability that there is such a thing.
-    :param labels: sorted.
-    :param beliefs: probability of each label, and of all others at the end.
-    :param voters: robots whose own tracks are in it.
+    :param existence: probability that each object exists.
+    :param labels: sorted label names.
+    :param beliefs: label probabilities, with all other labels in the last column.
+    :param voters: robots whose tracks contribute to each object.
     """
 
     stamp_us: int
@@ -56,7 +56,7 @@ class Objects:
         return len(self.identities)
 
     def label(self, place: int) -> str:
-        """Return the likeliest label of an object; '': none of those that were named."""
+        """Return an object's most likely label, or '' if that is an unlisted one."""
         best = int(self.beliefs[place].argmax())
         return self.labels[best] if best < len(self.labels) else ''
 
@@ -64,11 +64,11 @@ class Objects:
 @dataclass(frozen=True, slots=True)
 class Association:
     """
-    Which tracks are one object: that holds for a while, though these move.
+    Grouping of tracks into objects, reused for a while even as the tracks move.
 
-    :param everyone: all tracks, those as well that do not count.
-    :param count: which of them do.
-    :param groups: object of each of those.
+    :param everyone: all tracks, including excluded ones.
+    :param count: mask of the included tracks.
+    :param groups: object index of each included track.
     :param voters: robots whose tracks are in each object.
     """
 
@@ -80,7 +80,7 @@ class Association:
     doubts: list[Doubt]
 
     def holds(self, tracks: Estimates) -> bool:
-        """Return whether these are the same tracks, taken for the same objects."""
+        """Return whether these are the same tracks with the same claimed IDs."""
         known = self.everyone
         return (
             known.robots == tracks.robots
@@ -93,15 +93,15 @@ class Association:
 @dataclass(frozen=True, slots=True)
 class Matched:
     """
-    All that is known of the tracks that count.
+    Result of matching the included tracks.
 
-    :param association: that it rests on.
-    :param groups: object of each track.
-    :param identities: of all objects, those as well that do not exist or have no name yet.
-    :param objects: what is there.
-    :param places: of all objects, [objects, 3], in m.
-    :param spread: standard deviation of these along an axis.
-    :param doubts: robots that do not count, or not for all that they say.
+    :param association: association that the result is based on.
+    :param groups: object index of each track.
+    :param identities: identities of all objects, including absent and unnamed ones.
+    :param objects: the objects that are present.
+    :param places: positions of all objects, [objects, 3], in m.
+    :param spread: per-axis standard deviation of these positions.
+    :param doubts: robots whose reports are partly or fully ignored.
     """
 
     association: Association
@@ -122,11 +122,11 @@ def match(
     lately: Association | None = None,
 ) -> Matched:
     """
-    Return what the tracks of all robots are together.
+    Fuse the tracks of all robots into objects.
 
-    :param denied: what robots have looked for in vain.
-    :param stays_s: how long a thing that nobody looks at stays where it was, on average.
-    :param lately: which tracks were one object just now; that is kept if they are the same tracks.
+    :param denied: reports of objects that robots failed to detect.
+    :param stays_s: mean time that an unobserved object stays in place.
+    :param lately: recent association, reused if the tracks are the same.
     """
     stamp_us = int(tracks.stamps_us.max(initial=0))
     if lately is None or not lately.holds(tracks):
@@ -184,7 +184,7 @@ def _associated(settings: AssociationSettings, tracks: Estimates) -> Association
     left, groups, doubts = agreeing(settings, tracks if current.all() else tracks.take(current))
     believed = ~np.isin(tracks.owners, [tracks.robots.index(each.robot) for each in doubts])
     if doubts and not current.all():
-        # A robot that does not count supersedes nothing.
+        # Tracks of an excluded robot must not supersede others.
         rest = _associated(settings, tracks.take(believed))
         believed[np.flatnonzero(believed)] = rest.count
         return replace(rest, everyone=tracks, count=believed, doubts=doubts + rest.doubts)
@@ -198,10 +198,10 @@ def _associated(settings: AssociationSettings, tracks: Estimates) -> Association
 
 def _superseded(tracks: Estimates) -> Flags:
     """
-    Return the lost tracks of moving things that another robot has seen later.
+    Return the lost tracks of moving objects that another robot has seen since.
 
-    They add nothing: all predictions of a thing miss the same turns. Counted, they would make its
-    place too certain, or drift away as a second object.
+    They add no information, since all predictions of an object miss the same turns. Including them
+    would make its position too certain, or create a second, drifting object.
     """
     superseded = np.zeros(len(tracks), np.bool_)
     lost = np.flatnonzero(tracks.astray).tolist()
@@ -220,9 +220,9 @@ def _presence(
     tracks: Estimates, groups: Integers, found: Sequence[Identity], denied: Denials, stays_s: float
 ) -> tuple[Floats, Integers]:
     """
-    Return how probably each object is in its place, and how many robots have looked in vain.
+    Return each object's probability of presence, and its number of denials.
 
-    Who saw it before another one looked in vain may have seen it leave its place since.
+    A detection older than a denial counts less, since the object may have left in between.
     """
     against = np.zeros(len(found))
     looked = np.zeros(len(found), np.int64)
@@ -242,6 +242,6 @@ def _presence(
 
 
 def _mean(rows: Floats, groups: Integers, weights: Floats, count: int) -> Floats:
-    """Return the mean of rows for each group; 0 where none of them has a weight."""
+    """Return the weighted mean of each group's rows; 0 if all its weights are 0."""
     total = totals(weights[:, None] * rows, groups, count)
     return total / np.maximum(np.bincount(groups, weights, count), 1.0)[:, None]

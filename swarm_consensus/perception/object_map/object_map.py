@@ -1,8 +1,8 @@
 """
-The objects that all robots know of together, as one robot has them.
+One robot's replica of the shared object map.
 
-What leaves this robot counts here in the form in which it leaves. So every robot that holds the
-same pages has the same objects, with the same ids.
+This robot's own tracks enter the map exactly as they are published. Robots that hold the same pages
+thus have the same objects and IDs.
 """
 
 from __future__ import annotations
@@ -48,9 +48,9 @@ from swarm_consensus.perception.tracker import Tracks
 
 SECOND = 1_000_000_000
 LATELY_NS = SECOND // 5
-# Tracks that were one object remain so for this time, unless one comes or goes.
+# An association is reused for this long, unless a track appears or disappears.
 TOGETHER_NS = SECOND
-# How many of an object's standard deviations away it may come back.
+# Maximum distance, in standard deviations, at which a returning object is recognized.
 BACK = 4.0
 RANGE = f'coordinates up to {COORDINATE_MAX_M:g} m can be shared'
 
@@ -58,17 +58,17 @@ RANGE = f'coordinates up to {COORDINATE_MAX_M:g} m can be shared'
 @dataclass(frozen=True, slots=True)
 class MapSettings:
     """
-    What one robot needs to know for the map.
+    Settings of the object map on one robot.
 
-    :param robot: its name.
+    :param robot: name of this robot.
     :param robots: names of all robots.
-    :param robot_radius: what of a robot may be seen around its pose, in m.
-    :param existence_min: tracks that exist less probably are kept to oneself.
-    :param stays_s: how long a thing that nobody looks at stays where it was, on average.
-    :param naming_s: how long a robot waits for each one that should name an object before it.
+    :param robot_radius: visible radius of a robot around its pose, in m.
+    :param existence_min: tracks with a lower existence probability are not shared.
+    :param stays_s: mean time that an unobserved object stays in place.
+    :param naming_s: delay before naming an object, per robot with a higher naming priority.
     :param ahead_max_s: how far the clock of another robot may be ahead.
-    :param gone_s: what a robot has said is forgotten when it has been silent for so long; more than
-        `repeated_s` of the publisher.
+    :param gone_s: a robot's pages expire after this much silence; must exceed the publisher's
+        `repeated_s`.
     """
 
     robot: str
@@ -86,11 +86,11 @@ class MapSettings:
 
 class ObjectMap:
     """
-    The map at one robot.
+    The object map on one robot.
 
-    :param boot: larger than at all boots before.
-    :param remembered: what `remembered` gave in the boot before.
-    :param frame: the common frame that these are in.
+    :param boot: boot number, larger than that of all earlier boots.
+    :param remembered: result of `remembered` in the previous boot.
+    :param frame: common frame of the remembered objects.
     :param problems: counts the tracks and poses of this robot that a page cannot hold.
     """
 
@@ -111,48 +111,48 @@ class ObjectMap:
         self._publisher = Publisher(settings.publisher)
         robots = sorted({*settings.robots, settings.robot})
         self._names = Names(robots.index(settings.robot), len(robots), remembered)
-        # What each track of this robot is taken for, and since when it has no name.
+        # Object IDs claimed for each local track, and since when a track has been unnamed.
         self._ids: dict[int, tuple[int, ...]] = {}
-        # Tracks of this robot that have moved, and those that it does not see now.
+        # Local tracks that have moved, and those that are currently unseen.
         self._movers: set[int] = set()
         self._unseen: set[int] = set()
-        # Those that it sees again, which others may have seen meanwhile, with their old ids.
+        # Old IDs of tracks that are visible again, which peers may have seen in the meantime.
         self._returned: dict[int, tuple[int, ...]] = {}
         self._nameless: dict[int, int] = {}
         self._remembered_ns = -SECOND
         self._floods = Floods()
         self._now_ns = 0
-        # Of the tracks of this robot; 0: that of the map.
+        # Frame number of this robot's tracks; 0 for the map frame.
         self._frame = 0
         self._placed: Placement | None = IN_MAP
         self._named_in = frame
-        # Where frames of robots are in that of the map; None: all have the same.
+        # Transforms from robot frames to the map frame; None if all robots use the map frame.
         self._ways: dict[str, Alignment] | None = None
         self._matched: Matched | None = None
         self._matched_ns = 0
-        # When it was last looked over which tracks are one object, and whether more is known since.
+        # Time of the last association, and whether the tracks have changed since.
         self._associated_ns = 0
         self._is_moved = False
         self._version = -1
 
-    # -- in ---------------------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def receive(self, robot: str, boot: int, number: int, page: Page, now_ns: int) -> bool:
         """
-        Take in a page of another robot, newer than all before it of this number and boot.
+        Process a peer's page, which must be the newest for its number and boot.
 
-        :returns: whether it counts.
-        :raises PerceptionError: it cannot be used.
+        :returns: whether the page was accepted.
+        :raises PerceptionError: the page is invalid.
         """
         self._now_ns = max(self._now_ns, now_ns)
         if not self._floods.take(robot, now_ns):
             return False
         check(page, now_ns, self._settings.ahead_max_s)
         if page.stamp_us < self._gone_us:
-            # Others still pass on what a robot has said that is gone.
+            # Peers may still relay expired pages of a robot that is gone.
             return False
         if robot == self._settings.robot:
-            # Others still have what this one said before it started again.
+            # Peers still hold this robot's pages from before its restart.
             self._recall(page)
             return True
         if not self._team.put(robot, boot, number, page):
@@ -162,7 +162,7 @@ class ObjectMap:
         return True
 
     def _recall(self, page: Page) -> None:
-        """Remember how things were called that this robot knew in an earlier boot."""
+        """Recover object IDs from a page that this robot sent in an earlier boot."""
         for track in () if page.frame else page.tracks:
             if track.ids and track.labels:
                 x, y, z = (each * LENGTH_M for each in track.position)
@@ -171,11 +171,11 @@ class ObjectMap:
 
     @property
     def _gone_us(self) -> int:
-        """Return the time since which a robot must have said something."""
+        """Return the time before which pages count as expired."""
         return self._now_ns // 1000 - round(self._settings.gone_s * 1e6)
 
     def _forget_silent(self) -> None:
-        """Let go of robots that are gone for good."""
+        """Drop robots whose pages have expired."""
         for robot in self._team.silent(self._gone_us):
             if robot != self._settings.robot:
                 self._team.forget(robot)
@@ -183,9 +183,9 @@ class ObjectMap:
 
     def look(self, tracks: Tracks, view: FieldOfView, stamp_ns: int) -> None:
         """
-        Note that this robot has looked, so that what it does not see counts as missing.
+        Record an observation, so that undetected objects in view count as missing.
 
-        :param tracks: all that it has any sign of.
+        :param tracks: all of this robot's tracks, including tentative ones.
         """
         matched = self._match()
         if matched is None or self._placed is None:
@@ -210,10 +210,10 @@ class ObjectMap:
 
     def place(self, frame: int, placed: Placement | None) -> None:
         """
-        Say in which frame the tracks of this robot are, if it has no map.
+        Set the frame of this robot's tracks, for a robot without a map.
 
-        :param frame: number of its own frame, from 1 on; a greater one with each new frame.
-        :param placed: where that is in the common frame; None: the robot does not know it yet.
+        :param frame: number of its own frame, starting at 1 and increasing with each new frame.
+        :param placed: placement of that frame in the common frame; None if not yet known.
         """
         if placed is not None and max(map(abs, placed.shift)) > COORDINATE_MAX:
             text = f'the origin of this robot is at {way_of(placed).shift.tolist()}; {RANGE}'
@@ -235,7 +235,7 @@ class ObjectMap:
         return self._named_in
 
     def told(self) -> Told:
-        """Return what all robots say, each in its own frame."""
+        """Return the reports of all robots, each in its own frame."""
         frame = self._team.frame(self._settings.robot)
         return Told(self._team.estimates(), self._placements(), frame, self._team.first_pages())
 
@@ -246,11 +246,11 @@ class ObjectMap:
         return placements
 
     def _way(self) -> Alignment:
-        """Return where the frame of this robot is in that of the map; it is known."""
+        """Return the transform from this robot's frame to the map frame, which must be known."""
         return way_of(IN_MAP if self._placed is None else self._placed)
 
     def _ways_here(self) -> dict[str, Alignment] | None:
-        """Return the transforms from the frames of others to that of this robot."""
+        """Return the transforms from the peers' frames to this robot's."""
         if self._ways is None:
             return None
         if self._placed is None:
@@ -259,21 +259,21 @@ class ObjectMap:
         return {robot: back.after(way) for robot, way in self._ways.items()}
 
     def _seen_from_here(self, places: Floats) -> Floats:
-        """Return places of the map in the frame of this robot."""
+        """Transform map positions to this robot's frame."""
         if self._ways is None:
             return places
         return np.column_stack((self._way().inverse().apply(places[:, :2]), places[:, 2]))
 
-    # -- out --------------------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def publish(
         self, tracks: Tracks, stamp_ns: int, now_ns: int, pose: Sequence[float] = ()
     ) -> list[tuple[int, Page]]:
         """
-        Return the pages that the others should have now, with their numbers.
+        Return the pages to send now, with their numbers.
 
-        :param tracks: of this robot, predicted to `stamp_ns`.
-        :param pose: of this robot: x, y, z in m, heading in rad; empty where it is not known.
+        :param tracks: this robot's tracks, predicted to `stamp_ns`.
+        :param pose: this robot's x, y, z in m and heading in rad; empty if unknown.
         """
         self._now_ns = now_ns
         self._forget_silent()
@@ -298,7 +298,7 @@ class ObjectMap:
         pages = self._count(pages)
         told = {track.number for number, page in pages if number for track in page.tracks}
         if any(not track.ids for _, page in pages for track in page.tracks):
-            # With a name at once, a new thing is in the map of the others a message earlier.
+            # Naming a new object immediately gets it into the peers' maps one message earlier.
             self._take_over(self._match(), lately, now_ns)
             pages = self._count(
                 [(number, self._publisher.renamed(number, self._ids)) for number, _ in pages]
@@ -308,7 +308,7 @@ class ObjectMap:
         return pages
 
     def _in_range(self, tracks: Tracks, pose: Sequence[float]) -> tuple[Tracks, Sequence[float]]:
-        """Return the tracks and the pose without those that a page cannot hold, and count these."""
+        """Remove and count tracks and poses that are out of range for a page."""
         good = in_range(tracks)
         if not good.all():
             first = tracks.states[good.argmin(), :3].tolist()
@@ -322,14 +322,14 @@ class ObjectMap:
         return tracks, pose
 
     def _ask_again(self, seen: set[int]) -> None:
-        """Let the others say what things are that have moved unseen, and are seen again."""
+        """Clear the IDs of moving tracks that reappeared, so that they are reidentified."""
         for number in seen & self._movers & self._ids.keys():
             self._returned.setdefault(number, self._ids[number])
         for number in self._returned.keys() & self._ids.keys():
             self._ids[number] = ()
 
     def _count(self, pages: list[tuple[int, Page]]) -> list[tuple[int, Page]]:
-        """Let what leaves count here, too, and return it as it leaves."""
+        """Apply outgoing pages to the local map too, and return them as sent."""
         if self._frame:
             pages = [(number, replace(page, frame=self._frame)) for number, page in pages]
         for number, page in pages:
@@ -337,36 +337,36 @@ class ObjectMap:
         return pages
 
     def objects(self) -> Objects | None:
-        """Return what is there; None: no robot has said anything."""
+        """Return the present objects, or None if no robot has reported."""
         matched = self._match()
         return None if matched is None else matched.objects
 
     def taken_for(self) -> dict[int, int]:
-        """Return the id of the object that each track of this robot is taken for, by number."""
+        """Return the object ID claimed for each local track, by track number."""
         return {number: ids[0] for number, ids in self._ids.items() if ids}
 
     def doubts(self) -> tuple[Doubt, ...]:
-        """Return the robots that do not count, or not for all that they say, with the reasons."""
+        """Return the robots whose reports are partly or fully ignored, with the reasons."""
         matched = self._match()
         judged = () if matched is None else matched.doubts
         return (*judged, *self._floods.doubts(self._now_ns))
 
     @property
     def left_out(self) -> int:
-        """Return how many tracks the others do not hear of, as there are too many."""
+        """Return how many tracks are not shared because the pages are full."""
         return self._publisher.left_out
 
     def remembered(self) -> tuple[Remembered, ...]:
-        """Return what the next boot should know, so that things keep their ids."""
+        """Return the objects to save for the next boot, so that they keep their IDs."""
         return self._names.remembered()
 
     # -- ids --------------------------------------------------------------------------------------
 
     def _take_over(self, matched: Matched | None, before: Matched | None, now_ns: int) -> None:
         """
-        Claim for each own track the id that came out for its object, or name it.
+        Give each local track the ID of its matched object, or name the object.
 
-        :param before: the map without what this robot is just telling.
+        :param before: the map without the pages that are being sent now.
         """
         if matched is None:
             return
@@ -389,10 +389,10 @@ class ObjectMap:
                 self._ids[number] = (identity.id, *identity.aliases)
                 continue
             if self._ids[number] and number in self._movers & self._unseen:
-                # Others see elsewhere what this was: it is nothing new.
+                # Peers see this object elsewhere, so the lost track is not a new object.
                 continue
-            # Who has the first track of an object names it; the others only if that one does not.
-            # Who has lost it does not.
+            # The robot with an object's first track names it; the others do so only after a delay.
+            # Lost tracks do not count.
             since = nameless[number] = self._nameless.get(number, now_ns)
             others = (matched.groups == group) & ~matched.tracks.lost
             rank = int((matched.tracks.owners[others] < own).sum())
@@ -403,13 +403,13 @@ class ObjectMap:
 
     def _name(self, matched: Matched, before: Matched, row: int, named: set[int]) -> int:
         """
-        Return the id of an own track: that of an object which comes back, or a new one.
+        Return an ID for a local track: that of a returning object, or a new one.
 
-        :param named: ids that other tracks have just got.
+        :param named: IDs just assigned to other tracks.
         """
         tracks, settings = matched.tracks, self._settings.association
         number = int(tracks.numbers[row])
-        # A track that has parted from its object has not just come into view.
+        # A track that split off from its object did not just come into view.
         if not self._ids[number]:
             seen = {matched.identities[each].id for each in matched.groups[~tracks.astray].tolist()}
             if found := reidentified(settings, tracks.take(np.array([row])), before, seen | named):
@@ -426,10 +426,10 @@ class ObjectMap:
         robots = matched.tracks.robots
         return robots.index(self._settings.robot) if self._settings.robot in robots else -1
 
-    # -- what is one object -----------------------------------------------------------------------
+    # -- association -------------------------------------------------------------------------------
 
     def _lately(self) -> Matched | None:
-        """Return what was found last, unless that is too old: with ids there is no hurry."""
+        """Return the cached match unless it is too old; ID updates are not urgent."""
         if self._matched is None or abs(self._now_ns - self._matched_ns) >= LATELY_NS:
             return self._match()
         return self._matched

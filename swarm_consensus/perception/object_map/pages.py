@@ -1,12 +1,12 @@
 """
-What a robot tells the others of its tracks: pages, of which the newest of each number counts.
+Pages in which a robot reports its tracks; the newest version of each page wins.
 
-A track stays on the page that it was first put on, and is gone when a newer page comes without it.
-So pages may be lost, late or repeated; none of them refers to another one. The first page is small
-and leaves often: it says where the robot is, which tracks have moved since their own page left, and
-which objects of others the robot has looked for in vain.
+A track stays on the page it was first assigned to, and is removed when a newer version lacks it.
+Pages never refer to each other, so they may be lost, late or duplicated. The first page is small
+and sent often: it holds the robot's pose, the tracks that moved since their own page was sent, and
+the peers' objects that the robot failed to detect.
 
-Numbers are small integers, so that a track takes some 30 bytes on the wire.
+Values are small integers, so a track takes about 30 bytes on the wire.
 """
 
 from __future__ import annotations
@@ -34,18 +34,17 @@ LENGTH_M = 1e-3
 SIZE_M = 1e-2
 LENGTH_MAX = 2**31 - 1
 _FAR = Bounds(minimum=-LENGTH_MAX - 1, maximum=LENGTH_MAX)
-# Coordinates reach as far as those of tasks, well beyond UTM and ECEF. A float64 resolves 0.1 um
-# there.
+# Same coordinate range as for tasks, well beyond UTM and ECEF. A float64 resolves 0.1 um there.
 COORDINATE_MAX = 10**12
 COORDINATE_MAX_M = COORDINATE_MAX * LENGTH_M
-# Angles are in steps of 1e-6 rad: with more, a place 50 m away would be centimetres off.
+# Angles use steps of 1e-6 rad; coarser steps would shift a position 50 m away by centimetres.
 ANGLE_RAD = 1e-6
 # Standard deviations are 1 mm times a power: steps of 6 %, up to 1.6 km.
 DEVIATION_STEP, DEVIATION_MAX = 0.06, 238
-# All else that says how far off a place or velocity may be goes as far, in mm and mm/s: with more,
-# beside a small deviation, a covariance has no inverse.
+# Same limit for all other uncertainty terms, in mm and mm/s: larger values combined with a small
+# deviation make a covariance singular.
 SPREAD_MAX = 1_600_000
-# Log-odds and log-shares, in steps of 1/8.
+# Log-odds and log-probabilities, in steps of 1/8.
 ODDS_STEP, ODDS_MAX = 0.125, 120
 SHARE_MAX = 100
 
@@ -60,17 +59,17 @@ class TrackReport:
     """
     One track, as of the stamp of its page.
 
-    :param number: of the track, never used again by its robot in this boot.
+    :param number: track number, unique for its robot within one boot.
     :param seen_ms: how long ago it was last detected.
     :param position: x, y, z in mm.
     :param deviations: diagonal of the Cholesky factor of the covariance, as steps.
     :param skews: the rest of that factor, row by row, in mm.
-    :param size: along each axis in cm; empty: not known.
-    :param velocity: along x, y, z in mm/s, with its standard deviation; empty: it is at rest.
-    :param existence: log-odds in eighths, from 0: even.
-    :param labels: places in the labels of the page, each with its negative log-probability in
-        eighths; the likeliest first.
-    :param ids: of the object that it is; behind it those by which this was known before.
+    :param size: size along each axis in cm; empty if unknown.
+    :param velocity: x, y, z velocity in mm/s and its standard deviation; empty if at rest.
+    :param existence: existence log-odds in eighths; the minimum 0 means even odds.
+    :param labels: indices into the page's labels, each with its negative log-probability in
+        eighths, most likely first.
+    :param ids: object ID, followed by its former IDs.
     """
 
     number: int
@@ -93,8 +92,8 @@ class Denial:
     """
     An object that the robot should have seen, and did not.
 
-    :param looked_ms: how long ago it last looked.
-    :param evidence: that nothing is there: log-odds in eighths.
+    :param looked_ms: time since the robot last observed that position.
+    :param evidence: log-odds that the object is absent, in eighths.
     """
 
     object: ObjectId
@@ -105,14 +104,15 @@ class Denial:
 @value
 class Placement:
     """
-    Where the own frame of a robot is in the frame that robots without a map have found together.
+    Placement of a robot's own frame in the common frame of robots without a map.
 
-    :param founded_us: when that frame was found, and `founder`, by which robot: both are its name.
-    :param since_us: since when this robot has known where it is there.
-    :param shift: of the origin, along x and y in mm.
-    :param heading: in steps of ANGLE_RAD.
-    :param deviation: standard deviation in mm of the shift, where the objects are.
-    :param turn_deviation: of the heading.
+    :param founded_us: creation time of the common frame; together with `founder`, the robot that
+        created it, it names the frame.
+    :param since_us: time since which this robot has been localized in that frame.
+    :param shift: x and y of the origin, in mm.
+    :param heading: heading, in steps of ANGLE_RAD.
+    :param deviation: standard deviation of the shift at the objects' location, in mm.
+    :param turn_deviation: standard deviation of the heading.
     """
 
     founded_us: int
@@ -127,17 +127,17 @@ class Placement:
 @value
 class Page:
     """
-    A page of one robot.
+    One page of a robot's report.
 
-    :param stamp_us: time to which the tracks are predicted, by the clock of detections.
-    :param labels: that the tracks of this page name.
-    :param tracks: those that have a place on this page; on the first page newer states of tracks
-        on others.
-    :param pose: of the robot: x, y, z in mm, heading in mrad; empty where it is not known. On the
-        first page, like `denied` and `placed`.
-    :param frame: 0: the tracks are in the map that all robots have. Else the number of the frame
-        of this robot alone; a greater one comes when the robot has lost its way.
-    :param placed: where that frame is in the common one; empty: the robot does not know it yet.
+    :param stamp_us: time to which the tracks are predicted, on the detection clock.
+    :param labels: labels used by the tracks on this page.
+    :param tracks: tracks assigned to this page; on the first page, newer states of tracks from
+        other pages.
+    :param pose: robot's x, y, z in mm and heading in mrad; empty if unknown. First page only, like
+        `denied` and `placed`.
+    :param frame: 0 if the tracks are in the shared map frame; otherwise the number of the robot's
+        own frame, which increases when it loses its localization.
+    :param placed: placement of that frame in the common frame; empty if not yet known.
     """
 
     stamp_us: int
@@ -172,10 +172,10 @@ def in_range(tracks: Tracks) -> NDArray[np.bool_]:
 
 def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[TrackReport]:
     """
-    Return what to say of tracks; labels are places in `tracks.labels` until they are on a page.
+    Convert tracks to reports; labels index `tracks.labels` until they are put on a page.
 
-    :param tracks: all of them `in_range`.
-    :param ids: of each track.
+    :param tracks: tracks, all of which must be `in_range`.
+    :param ids: object IDs of each track.
     :param stamp_ns: time to which they are predicted.
     """
     factor = np.asarray(np.linalg.cholesky(tracks.covariances[:, :3, :3]), np.float64)
@@ -211,7 +211,7 @@ def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[T
             row[13:16] if row[13:16] != (0, 0, 0) else (),
             row[3:7] if moves else (),
             row[16],
-            # What is said of unlikely labels is in what is left over.
+            # Unlikely labels are omitted; the remaining probability covers them.
             tuple([each for each in zip(labels, row[17:], strict=True) if each[1] < SHARE_MAX]),
             taken_for,
         )
@@ -222,7 +222,7 @@ def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[T
 
 
 def page(stamp_ns: int, labels: tuple[str, ...], tracks: list[TrackReport]) -> Page:
-    """Return a page of tracks, with just the labels that they name."""
+    """Return a page of tracks with only the labels that they use."""
     named = sorted({place for track in tracks for place, _ in track.labels})
     place_of = {place: new for new, place in enumerate(named)}
     return Page(
@@ -249,9 +249,9 @@ def _relabelled(track: TrackReport, place_of: dict[int, int]) -> TrackReport:
 
 def check(page: Page, now_ns: int, ahead_max_s: float) -> None:
     """
-    Check what the types do not say.
+    Validate the constraints that the field types do not express.
 
-    :raises PerceptionError: the page cannot be used.
+    :raises PerceptionError: the page is invalid.
     """
     ahead = page.stamp_us / 1e6 - now_ns / 1e9
     if ahead > ahead_max_s:

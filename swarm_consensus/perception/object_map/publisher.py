@@ -1,9 +1,9 @@
 """
-When one robot tells the others of its tracks, and of which, so that it stays within its bytes.
+Scheduling of a robot's track pages within its bandwidth budget.
 
-What is new, gone or something else leaves at once; what has moved, on the first page, as soon as
-the others would be wrong about it (send-on-delta); what is only known better, now and then. Where
-the bytes do not suffice, pages wait, those with news before others.
+New, removed and relabelled tracks are sent immediately. Moved tracks are sent on the first page
+once the peers' prediction would be wrong (send-on-delta). Refined estimates are sent occasionally.
+If the budget runs out, pages wait, and those with such changes go first.
 """
 
 from __future__ import annotations
@@ -27,25 +27,25 @@ from swarm_consensus.perception.object_map.pages import (
 
 SECOND = 1_000_000_000
 TRACKS_MAX = (PAGES_MAX - 1) * TRACKS_PER_PAGE
-# What a page and a track take on the wire, roughly, signature and frame included.
+# Approximate wire sizes of a page (including signature and frame), a track and a denial.
 PAGE_BYTES, TRACK_BYTES, DENIAL_BYTES = 180, 32, 6
-# The least changes that are sent: of the log-odds of a track and of a denial in eighths, and of a
-# deviation in steps.
+# Minimum changes worth sending: track and denial log-odds in eighths, and deviation in steps.
 ODDS_CHANGE, DENIAL_CHANGE, DEVIATION_CHANGE = 3, 16, 5
 
 
 @dataclass(frozen=True, slots=True)
 class PublisherSettings:
     """
-    How often to tell what.
+    Rate limits and thresholds for sending pages.
 
-    :param bytes_per_s: that one robot may say on average; it may save up for a second.
-    :param news_s: least time between two versions of a page with news.
-    :param moving_s: least time between two of the first page while things move.
-    :param steady_s: least time between two of a page on which things are only known better.
-    :param repeated_s: most time between two versions of a page: a robot that says nothing is gone.
-    :param pose_s: least time between two poses of a robot that moves.
-    :param tolerance: how far a place may be off at the others, in m.
+    :param bytes_per_s: average send budget of one robot; up to one second's worth accumulates.
+    :param news_s: minimum interval between versions of a page with significant changes.
+    :param moving_s: minimum interval between first pages while objects move.
+    :param steady_s: minimum interval between versions of a page whose estimates are only refined.
+    :param repeated_s: maximum interval between versions of a page, since a silent robot counts as
+        gone.
+    :param pose_s: minimum interval between poses of a moving robot.
+    :param tolerance: maximum position error at the peers, in m.
     """
 
     bytes_per_s: float = 10_000.0
@@ -59,7 +59,7 @@ class PublisherSettings:
 
 @dataclass(slots=True)
 class _Said:
-    """A page as the others have it, and when it left."""
+    """The last sent version of a page, and its send time."""
 
     page: Page
     sent_ns: int
@@ -69,7 +69,7 @@ class Publisher:
     """
     The pages of one robot.
 
-    :ivar left_out: tracks that have no place, as there are too many.
+    :ivar left_out: number of tracks omitted because all pages are full.
     """
 
     def __init__(self, settings: PublisherSettings) -> None:
@@ -92,10 +92,10 @@ class Publisher:
         placed: tuple[Placement, ...] = (),
     ) -> list[tuple[int, Page]]:
         """
-        Return the pages to tell now, with their numbers.
+        Return the pages to send now, with their numbers.
 
         :param stamp_ns: time to which the tracks are predicted.
-        :param labels: in which the tracks name places.
+        :param labels: label names that the tracks index.
         """
         settings = self._settings
         passed = max(now_ns - self._now_ns, 0) / SECOND
@@ -103,7 +103,7 @@ class Publisher:
         self._now_ns = now_ns
         pages = self._placed(tracks)
         due = []
-        # Tracks that the others expect elsewhere, on pages that wait.
+        # Tracks that the peers expect elsewhere, on pages that are not yet due.
         moved: dict[int, list[TrackReport]] = {}
         for number in sorted(pages.keys() | (self._said.keys() - {0})):
             said = self._said.get(number)
@@ -135,14 +135,14 @@ class Publisher:
         return [(0, first), *result] if first is not None else result
 
     def renamed(self, number: int, ids: Mapping[int, tuple[int, ...]]) -> Page:
-        """Return a page that is just due, with other ids of its tracks."""
+        """Update the track IDs of a page that is about to be sent, and return it."""
         said = self._said[number]
         tracks = tuple([replace(each, ids=ids[each.number]) for each in said.page.tracks])
         said.page = replace(said.page, tracks=tracks)
         return said.page
 
     def _placed(self, tracks: Sequence[TrackReport]) -> dict[int, list[TrackReport]]:
-        """Return the tracks by page; each keeps the place that it has."""
+        """Return the tracks grouped by page; each track keeps its slot."""
         present = {track.number for track in tracks}
         gone = self._slots.keys() - present
         if gone:
@@ -168,7 +168,7 @@ class Publisher:
         moved: list[TrackReport],
         rest: Page,
     ) -> Page | None:
-        """Return the first page, if it is time for it; `rest` has all that is no track."""
+        """Return the first page if it is due; `rest` holds its fields other than tracks."""
         pose, denied = rest.pose, rest.denied
         said = self._said.get(0)
         since = math.inf if said is None else (now_ns - said.sent_ns) / SECOND
@@ -183,7 +183,7 @@ class Publisher:
             abs(each.evidence - denials[each.object]) >= DENIAL_CHANGE for each in denied
         )
         changed |= rest.placed != before.placed
-        # A state that is not true any more, and that no newer page of the track has replaced.
+        # Check for a stale state that no newer version of the track's own page has replaced.
         wrong = bool(_astray(before, stamp_ns, moved, self._settings.tolerance)) or any(
             self._page_of(track.number).stamp_us < before.stamp_us
             for track in before.tracks
@@ -201,11 +201,11 @@ class Publisher:
         return self._keep(0, made, now_ns) if self._paid(made) else None
 
     def _page_of(self, track: int) -> Page:
-        """Return the page, as the others have it, on which a track has its place."""
+        """Return the last sent version of the page that holds a track."""
         return self._said[1 + self._slots[track] // TRACKS_PER_PAGE].page
 
     def _paid(self, made: Page) -> bool:
-        """Take what a page costs from what may be said; False: it has to wait."""
+        """Deduct a page's cost from the budget; return False if it has to wait."""
         cost = PAGE_BYTES + TRACK_BYTES * len(made.tracks) + DENIAL_BYTES * len(made.denied)
         if self._credit < min(cost, self._settings.bytes_per_s):
             return False
@@ -224,7 +224,7 @@ def _changes(
     tracks: list[TrackReport],
     tolerance: float,
 ) -> tuple[bool, bool, list[TrackReport]]:
-    """Return whether a page has news, whether it is better known, and what is elsewhere by now."""
+    """Return whether a page changed significantly, whether it improved, and its moved tracks."""
     if said is None:
         return bool(tracks), False, []
     before = {track.number: track for track in said.page.tracks}
@@ -236,7 +236,7 @@ def _changes(
             continue
         news |= old.ids != track.ids
         news |= _name(said.page.labels, old) != _name(labels, track)
-        # Lost certainty is sent at once, and gained certainty later.
+        # A drop in certainty is sent immediately, an increase later.
         if old.existence != track.existence or old.labels != track.labels:
             change = _certainty(track) - _certainty(old)
             news |= change <= -2 * ODDS_CHANGE
@@ -264,7 +264,7 @@ def _name(labels: tuple[str, ...], track: TrackReport) -> str:
 def _astray(
     said: Page, stamp_ns: int, tracks: list[TrackReport], tolerance: float
 ) -> list[TrackReport]:
-    """Return the tracks that others expect elsewhere by a page, or not at all, or take for seen."""
+    """Return the tracks that a sent page mispredicts, lacks, or wrongly marks as seen or lost."""
     before = {track.number: track for track in said.tracks}
     way = STEADY_S * (1.0 - math.exp(-max(stamp_ns / 1e9 - said.stamp_us / 1e6, 0.0) / STEADY_S))
     found = []
@@ -278,7 +278,7 @@ def _astray(
             expected = [
                 at + way * speed for at, speed in zip(expected, old.velocity[:3], strict=True)
             ]
-        # Who has lost a thing that moves leaves it to whoever sees it.
+        # Report a lost moving object, so that a robot that still sees it takes over.
         lost = bool(track.velocity) and (track.seen_ms > LOST_MS) != (old.seen_ms > LOST_MS)
         if lost or math.dist(expected, track.position) * LENGTH_M > tolerance:
             found.append(track)

@@ -1,9 +1,9 @@
 """
-Which moving object it is that comes into view after all robots had lost it.
+Reidentification of a moving object that reappears after all robots lost it.
 
-The robot that sees it first decides, as one tracker with all detections would: by how likely each
-lost object is to be there, whoever saw it last. What its own track was until now is one of them,
-also if that had stopped, or was lost too briefly for the others to hear of it.
+The first robot to see it decides, like a central tracker: by the likelihood that each lost object
+is at that position, regardless of which robot saw it last. The track's previous object is also a
+candidate, even if it had stopped or was lost too briefly for the peers to notice.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ def reidentified(
     settings: AssociationSettings, track: Estimates, before: Matched, seen: Collection[int]
 ) -> int:
     """
-    Return the id of the lost object that a track most likely is; 0: it is rather a new one.
+    Return the ID of the lost object that best matches a track, or 0 if it is likely new.
 
     :param before: the map just before the track was seen.
-    :param seen: ids of the objects that robots see elsewhere.
+    :param seen: IDs of the objects that robots currently see elsewhere.
     """
     ids = np.array([each.id for each in before.identities], np.int64)[before.groups]
     itself = np.array(before.tracks.robots)[before.tracks.owners] == track.robots[track.owners[0]]

@@ -1,8 +1,8 @@
 """
-Robots that harm the map: they are outvoted, and named with the reason.
+Detection of robots that corrupt the map; they are outvoted and reported.
 
-A robot is judged by others that agree with each other, so it takes two of them. From the same
-pages all robots come to the same judgement.
+Outvoting a robot takes two others that agree with each other. Given the same pages, all robots
+reach the same verdict.
 """
 
 from __future__ import annotations
@@ -28,13 +28,15 @@ from swarm_consensus.perception.object_map.association import (
 )
 from swarm_consensus.perception.object_map.estimates import Estimates, Floats, Integers
 
-# Objects that a robot shares with others before its places are judged.
+# Minimum number of shared objects before a robot's positions are evaluated.
 SHARED_MIN = 5
-# How far off they may be, in standard deviations.
+# Maximum position offset, in standard deviations.
 DEVIATIONS_MAX = 4.0
-# What one robot alone has seen and others have looked for in vain, before that is more than a slip.
+# Minimum number and fraction of a robot's objects that peers must deny before it counts as
+# unreliable.
 INVENTED_MIN, INVENTED_SHARE = 5, 0.5
-# Of one robot in a second: more than any has bytes for. After a time apart all come at once.
+# Page rate limit per robot, above any byte budget, and a burst allowance for the backlog after a
+# partition.
 PAGES_MAX_S, BURST_S = 60.0, 3.0
 NAMED_NS = 10_000_000_000
 NEVER_NS = -(2**62)
@@ -42,21 +44,21 @@ NEVER_NS = -(2**62)
 
 @dataclass(frozen=True, slots=True)
 class Doubt:
-    """A robot that does not count, or not for all that it says, and why."""
+    """A robot whose reports are partly or fully ignored, and the reason."""
 
     robot: str
     reason: str
 
 
 class Floods:
-    """How often robots send pages: each may send so many in a second, and the rest is left out."""
+    """Per-robot rate limiter for pages; excess pages are dropped."""
 
     def __init__(self) -> None:
-        # By robot: pages that it may send, as of when, and when the last was left out.
+        # By robot: remaining credit, time of the last update, and time of the last drop.
         self._credit: dict[str, tuple[float, int, int]] = {}
 
     def take(self, robot: str, now_ns: int) -> bool:
-        """Return whether one more page of a robot may be taken in."""
+        """Return whether another page from a robot is within its rate limit."""
         credit, before_ns, refused_ns = self._credit.get(robot, (PAGES_MAX_S, now_ns, NEVER_NS))
         credit += max(now_ns - before_ns, 0) / 1e9 * PAGES_MAX_S
         credit = min(credit, BURST_S * PAGES_MAX_S)
@@ -65,7 +67,7 @@ class Floods:
         return good
 
     def doubts(self, now_ns: int) -> tuple[Doubt, ...]:
-        """Return the robots that have lately sent too much."""
+        """Return the robots that recently exceeded the rate limit."""
         return tuple(
             Doubt(robot, f'it sends more than {PAGES_MAX_S:.0f} pages in a second')
             for robot, (_, _, refused_ns) in sorted(self._credit.items())
@@ -77,9 +79,9 @@ def agreeing(
     settings: AssociationSettings, tracks: Estimates
 ) -> tuple[Estimates, Integers, list[Doubt]]:
     """
-    Return the tracks of robots whose places agree, and the object of each.
+    Return the tracks of robots whose positions agree, and each track's object.
 
-    :returns: those tracks, their objects, and the robots that are left out.
+    :returns: those tracks, their objects, and the excluded robots.
     """
     doubts: list[Doubt] = []
     while True:
@@ -95,7 +97,7 @@ def agreeing(
 def _farthest_off(
     settings: AssociationSettings, tracks: Estimates, groups: Integers
 ) -> tuple[int, float] | None:
-    """Return the robot whose places are off most for what they may be, and by how much."""
+    """Return the robot with the most significant position offset, and that offset."""
     owners = np.unique(tracks.owners)
     if len(owners) < 3:
         return None
@@ -125,9 +127,9 @@ def _displacement(
     settings: AssociationSettings, tracks: Estimates, groups: Integers, owner: int
 ) -> tuple[float, float]:
     """
-    Return how far a robot is off whose objects would be those of the others elsewhere.
+    Return the offset of a robot whose objects match the others' only after a transform.
 
-    :returns: that, and its standard deviation.
+    :returns: the offset and its standard deviation.
     """
     mine = np.flatnonzero(tracks.owners == owner)
     rest = tracks.owners != owner
@@ -156,11 +158,11 @@ def inventors(
     voters: Sequence[tuple[str, ...]], denied: Integers, existence: Floats
 ) -> dict[str, Doubt]:
     """
-    Return robots much of which others have looked for in vain, in the order of their names.
+    Return the robots whose objects are largely denied by peers, sorted by name.
 
     :param voters: the robots that see each object.
-    :param denied: how many robots have looked for each object in vain.
-    :param existence: probability that there is such a thing.
+    :param denied: number of robots that deny each object.
+    :param existence: probability that each object exists.
     """
     missing = np.flatnonzero((denied >= 2) & (existence < 0.5)).tolist()
     invented = Counter(voters[place][0] for place in missing if len(voters[place]) == 1)

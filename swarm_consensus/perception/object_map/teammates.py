@@ -1,8 +1,8 @@
 """
-Which tracks of a robot are its team mates: they say where they are, so they are no objects.
+Detection of tracks that are teammates, which report their poses and are not objects.
 
-A robot that drives past a thing is near it for a moment; what is a robot is near it each time that
-it is seen. So the looks are counted, not the last one alone.
+A passing robot is near an object only briefly, whereas a robot's own track is near it in every
+observation. All observations are therefore counted, not only the last.
 """
 
 from __future__ import annotations
@@ -20,30 +20,31 @@ from swarm_consensus.perception.tracker import Tracks
 
 Floats = NDArray[np.float64]
 
-# Poses of a robot that are kept, and how old one may be to say where it is.
+# Number of poses kept per robot, and the maximum age of a usable pose.
 POSES_MAX = 100
 POSE_AGE_MAX_US = 5_000_000
-# Standard deviations within which a robot is seen.
+# Maximum distance between a robot and its track, in standard deviations.
 DEVIATIONS = 3.0
-# What counts of earlier looks at each new one.
+# Decay factor applied to earlier observations at each new one.
 FADE = 0.98
 
 
 class TeamMates:
     """
-    What one robot has seen of its team mates.
+    Identifies teammates among one robot's tracks.
 
-    :param radius: of a robot, in m.
+    :param radius: robot radius, in m.
     """
 
     def __init__(self, radius: float) -> None:
         self._radius = radius
         self._poses: dict[str, deque[tuple[int, tuple[float, ...]]]] = {}
-        # By number of the track: newest look, looks in which it was at a team mate, and others.
+        # By track number: time of the newest observation, and observation counts at a teammate and
+        # elsewhere.
         self._looks: dict[int, tuple[int, float, float]] = {}
 
     def put(self, robot: str, page: Page) -> None:
-        """Take note of where a team mate is."""
+        """Record a teammate's pose."""
         if not page.pose:
             return
         poses = self._poses.setdefault(robot, deque(maxlen=POSES_MAX))
@@ -53,11 +54,11 @@ class TeamMates:
             poses.append((page.stamp_us, tuple(each * LENGTH_M for each in page.pose[:3])))
 
     def forget(self, robot: str) -> None:
-        """Let go of a robot that is no longer there."""
+        """Drop the poses of a robot that is gone."""
         self._poses.pop(robot, None)
 
     def _places(self, stamp_us: int, ways: Mapping[str, Alignment] | None) -> Floats:
-        """Return where the team mates were at a time, as far as that is known: [robots, 2]."""
+        """Return the known teammate positions at a given time, [robots, 2]."""
         found = []
         for robot, poses in self._poses.items():
             if ways is not None and robot not in ways:
@@ -76,9 +77,9 @@ class TeamMates:
         self, tracks: Tracks, ways: Mapping[str, Alignment] | None = None
     ) -> NDArray[np.bool_]:
         """
-        Return which tracks of this robot are team mates, after counting new looks.
+        Count the new observations and return which tracks are teammates.
 
-        :param ways: from the frames of robots to that of this one; None: all have the same.
+        :param ways: transforms from the peers' frames to this robot's; None if all share one frame.
         """
         if not self._poses:
             return np.zeros(len(tracks.numbers), np.bool_)

@@ -1,9 +1,9 @@
 """
-Agreement without a leader and without any assumption on time, also with liars among the robots.
+Leaderless asynchronous agreement that also tolerates Byzantine robots.
 
-`subset.py` has one instance, built of `broadcast.py` (a robot's input reaches all or nobody) and
-of `binary.py` or `graded.py` (whether it is in), which go by `rounds.py`; `quorum.py` says how many
-robots each rule counts to, `messages.py` what goes between robots, and `voice.py` holds that a
-robot never contradicts itself. `agreement.py` has many instances at once, `catch_up.py` what a
-robot does that was away, `slots.py` what proves a lie, and `effects.py` what the caller has to do.
+`subset.py` implements one instance, using `broadcast.py` (an input reaches all robots or none) and
+`binary.py` or `graded.py` (whether it is included), which build on `rounds.py`. `quorum.py` defines
+the thresholds, `messages.py` the messages, and `voice.py` ensures that a robot never contradicts
+itself. `agreement.py` runs many instances concurrently, `catch_up.py` handles recovery after an
+absence, `slots.py` proofs of equivocation, and `effects.py` the work left to the caller.
 """

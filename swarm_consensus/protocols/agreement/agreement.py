@@ -1,13 +1,13 @@
 """
-Many instances at one robot: under way at once, kept on disk, said again where messages were lost.
+Concurrent agreement instances on one robot, with persistence and retransmission.
 
-Each subject goes through its epochs, a few of them at once; epochs are settled in order. The caller
-hands messages in, gives every opened instance this robot's input, and carries out the effects
-(effects.py). The transport may lose, repeat and reorder: who makes no progress says all that it
-said again and asks the others to do so, each time after twice the wait.
+Each subject advances through epochs; a few run concurrently, and they are settled in order. The
+caller passes in messages, gives each opened instance this robot's input, and executes the effects
+(effects.py). The transport may lose, duplicate and reorder messages. A robot that makes no progress
+resends its statements and asks its peers to do the same, with exponential backoff.
 
-What is settled is kept a while for the others (settled.py), what was missed is caught up
-(catch_up.py), and who is behind is told (telling.py). Everything that is kept has a bound.
+Settled instances are retained for peers for a while (settled.py), missed epochs are caught up
+(catch_up.py), and lagging peers are informed (telling.py). All retained state is bounded.
 """
 
 from __future__ import annotations
@@ -52,14 +52,16 @@ from swarm_consensus.protocols.agreement.under_way import UnderWay
 
 class Agreement:
     """
-    The agreement of one robot.
+    One robot's agreement state machine.
 
-    :param coin: thrown together; None: local coins.
-    :param random: this robot's own chance.
-    :param restored: what was kept before the last reboot, in any order.
-    :param serves: whether a subject is one of this level; messages about others are dropped.
-    :ivar dropped: counts messages that were passed over, by the reason.
-    :ivar standing_hash: of how all subjects stand: robots with equal ones have settled the same.
+    :param coin: common coin; None uses local coins.
+    :param random: this robot's random number generator.
+    :param restored: state persisted before the last reboot, in any order.
+    :param serves: returns whether a subject uses this level; messages about other subjects are
+        dropped.
+    :ivar dropped: number of dropped messages, by reason.
+    :ivar standing_hash: hash of all subjects' settled epochs; robots with equal hashes have settled
+        the same ones.
     """
 
     def __init__(
@@ -82,7 +84,7 @@ class Agreement:
         self._under_way = UnderWay(config, rules, self._subjects, random)
         self._touched: dict[tuple[str, int], Instance] = {}
         self._pending = Pending()
-        # Subjects that have gone on: what comes next may be there already.
+        # Subjects that have advanced; their next epoch may already be decided.
         self._gone_on: dict[str, Subject] = {}
         self._muted: set[int] = set()
         self.dropped: Counter[str] = Counter()
@@ -123,19 +125,19 @@ class Agreement:
         for subject in self._subjects:
             self._open_up_to(subject, subject.newest, self._me)
         for subject_name, epoch in inputs:
-            # The echo that promised to hold these never left.
+            # The echo that promised to hold these inputs was never sent.
             for proposer in inputs[subject_name, epoch]:
                 self._pending.drop(input_key(subject_name, epoch, proposer))
 
-    # -- what the caller asks -------------------------------------------------------------------
+    # -- caller interface --------------------------------------------------------------------------
 
     @property
     def recovering(self) -> bool:
-        """Whether this robot, having lost what it said, is still silent anywhere for that."""
+        """Whether this robot lost its state and must still stay silent in some epoch."""
         return self._catch_up.recovering
 
     def free_epoch(self, subject: str) -> int | None:
-        """Return the epoch into which this robot could put an input next; None: not now."""
+        """Return the next epoch that accepts this robot's input, or None if none does now."""
         record = self._subjects.get(subject)
         settled = self._subjects.settled(subject)
         for epoch in range(settled + 1, settled + 1 + self.config.window):
@@ -150,9 +152,10 @@ class Agreement:
 
     def propose(self, subject: str, epoch: int, value: bytes) -> None:
         """
-        Put this robot's input into an epoch that `free_epoch` or `Opened` named.
+        Propose this robot's input in an epoch named by `free_epoch` or `Opened`.
 
-        :raises InvariantError: neither did, it has one there already, or the value is too long.
+        :raises InvariantError: the epoch is not open, already has this robot's input, or the value
+            is too long.
         """
         instance = self._under_way.get((subject, epoch))
         if instance is None and epoch != self.free_epoch(subject):
@@ -164,7 +167,7 @@ class Agreement:
                 self._subjects.open(subject), epoch, self._me, self._now
             )
         pieces = instance.subset.propose(value)
-        # An input is a promise, too: it is kept with what is said of it, before it leaves.
+        # An input is also a promise, so persist it with its statement before sending it.
         instance.flush(self._pending, self._now)
         for piece in pieces:
             self._pending.post((), piece)
@@ -175,7 +178,7 @@ class Agreement:
         """
         Answer `Decided` with the outcome, which is the same at every honest robot.
 
-        :raises InvariantError: it is not the next epoch, or the outcome is too long.
+        :raises InvariantError: the epoch is not the next one, or the outcome is too long.
         """
         record = self._subjects.get(subject)
         instance = self._under_way.get((subject, epoch))
@@ -187,21 +190,21 @@ class Agreement:
         self._gone_on[record.name] = record
 
     def returned(self) -> None:
-        """Look what happened meanwhile: this robot or another one was away."""
+        """Start catching up after this robot or a peer was unreachable."""
         self._catch_up.look_around(self._now)
 
     def mute(self, robot: str) -> None:
         """
-        Hear a robot no more. As if it had stopped: one of the faulty ones, not one fewer.
+        Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.
 
-        :raises InvariantError: it is this one, or none of the swarm.
+        :raises InvariantError: the robot is this one or is not in the swarm.
         """
         if self._places.get(robot, self._me) == self._me:
             raise InvariantError(f"'{robot}' is not another robot of the swarm")
         self._muted.add(self._places[robot])
 
     def heard_of(self, robots: Collection[str]) -> int:
-        """Return how many of some robots are heard at this level."""
+        """Return how many of the given robots are not muted."""
         return len(robots) - sum(self.robots[place] in robots for place in self._muted)
 
     def inputs(self, subject: str) -> dict[str, bytes]:
@@ -214,35 +217,36 @@ class Agreement:
         return {robot: value for robot, value in pairs if value is not None}
 
     def standing(self, subject: str) -> tuple[int, bytes]:
-        """Return (newest settled epoch, its outcome); (0, b'') where there is none."""
+        """Return (newest settled epoch, its outcome), or (0, b'') if none is settled."""
         record = self._subjects.get(subject)
         return (0, b'') if record is None else (record.settled, record.outcome)
 
     @property
     def settled_subjects(self) -> tuple[str, ...]:
-        """Return the subjects of which an epoch is settled, sorted."""
+        """Return the sorted subjects that have a settled epoch."""
         return tuple(sorted(each.name for each in self._subjects if each.settled))
 
     @property
     def under_way(self) -> int:
-        """Return how many instances are under way."""
+        """Return the number of instances in progress."""
         return len(self._under_way)
 
     def lacks_input(self, subject: str, epoch: int) -> bool:
-        """Return whether an instance that was opened still waits for this robot's input."""
+        """Return whether an opened instance is still waiting for this robot's input."""
         instance = self._under_way.get((subject, epoch))
         if instance is None or instance.subset.proposed:
             return False
         return instance.subset.vector is None
 
-    # -- what comes in --------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def receive(self, sender: str, message: Message, witness: object = None) -> None:
         """
-        Take in a message.
+        Process a message.
 
-        :param sender: who said it; the transport vouches for that.
-        :param witness: what proves to others that the sender said it; None: nothing does.
+        :param sender: sending robot, authenticated by the transport.
+        :param witness: transferable proof that the sender sent the message; None if there is no
+            proof.
         """
         place = self._places.get(sender)
         if place is None or place == self._me or place in self._muted:
@@ -266,7 +270,7 @@ class Agreement:
         if isinstance(message, Statement) and any(
             len(mask) > self._mask_bytes for _, _, _, mask in message.votes
         ):
-            # An honest one is as short as it can be; this one would only cost time.
+            # Honest robots send minimal masks; an oversized one would only waste time.
             self.dropped['NO_SUCH_ROBOT'] += 1
             return
         epoch = message.epoch
@@ -295,7 +299,7 @@ class Agreement:
         self._settled.heed(record, instance)
 
     def _join(self, place: int, message: Statement | Piece) -> Subject | None:
-        """Open the instance that a message is about; None: not here, or not now."""
+        """Open the instance that a message refers to; return None if it cannot be opened now."""
         name, epoch = message.subject, message.epoch
         record = self._subjects.get(name)
         settled = self._subjects.settled(name)
@@ -307,7 +311,7 @@ class Agreement:
             self._telling.over(place, record, message, self._now)
             return None
         if epoch > settled + self.config.window:
-            # What is under way there follows on epochs that are settled.
+            # The sender's open epoch implies that it has settled earlier ones.
             self._catch_up.behind(place, name, epoch - self.config.window, self._now)
             return None
         if not self._catch_up.mute(name, epoch):
@@ -323,11 +327,11 @@ class Agreement:
 
     def _help(self, record: Subject, epoch: int, opener: int) -> Subject:
         """
-        Take part in an instance that this robot was told the outcome of, and never spoke in.
+        Join an instance whose outcome this robot learned without taking part.
 
-        Whoever is not done there needs the words of n - f robots, or the outcome of f + 1. That
-        f + 1 have told it to us does not mean that so many will tell it to the others: all but one
-        of them may lie. No input of ours is needed, since an honest robot has come to the end.
+        A robot that has not finished it needs votes from n - f robots, or the outcome from f + 1.
+        The f + 1 that sent us the outcome may not send it to others, since all but one may be
+        faulty. Our own input is not needed, because an honest robot has already finished.
         """
         record.missed = tuple(each for each in record.missed if each != epoch)
         self._pending.keep(record.kept())
@@ -337,9 +341,10 @@ class Agreement:
 
     def _open_up_to(self, record: Subject, epoch: int, opener: int) -> None:
         """
-        Open an instance that others have begun, and all before it that are not settled.
+        Open an instance that peers have started, and all earlier unsettled ones.
 
-        Without those it could end and never be settled. An honest robot has begun them, too.
+        Without the earlier ones it could finish but never be settled. An honest robot has started
+        them too.
         """
         for each in range(record.settled + 1, epoch + 1):
             if each not in record.live and not self._catch_up.mute(record.name, each):
@@ -351,7 +356,7 @@ class Agreement:
         newest = told.recent[-1][0] if told.recent else 0
         for epoch, instance in () if record is None else tuple(record.live.items()):
             if record is not None and epoch <= newest:
-                # It may have come to a newer one without this.
+                # The sender may have reached a newer epoch without finishing this one.
                 instance.passed |= 1 << place
                 self._settled.heed(record, instance)
         caught_up = self._catch_up.told(place, told, self._now)
@@ -367,7 +372,7 @@ class Agreement:
     # -- time -----------------------------------------------------------------------------------
 
     def tick(self) -> None:
-        """Let a tick pass."""
+        """Advance time by one tick."""
         self._now += 1
         self._pending.tick()
         self._telling.tick()
@@ -386,29 +391,29 @@ class Agreement:
             self._pending.post((), piece)
         record = self._subjects[name]
         if epoch > record.settled + 1 and record.settled + 1 not in record.live:
-            # This robot is silent there and waits for the outcome of the others.
+            # This robot is silent in the next epoch and needs its outcome from the peers.
             self._catch_up.behind(self._me, name, record.settled + 1, self._now)
 
     @property
     def idle(self) -> bool:
-        """Whether nothing is due by time alone."""
+        """Whether no timer-driven work is pending."""
         waits = self._under_way or not self._pending.idle
         return not waits and self._catch_up.idle and self._settled.idle
 
-    # -- what is to be done ---------------------------------------------------------------------
+    # -- effects -----------------------------------------------------------------------------------
 
     @property
     def waiting(self) -> bool:
-        """Whether something new has been said that has not been taken yet."""
+        """Whether there are new statements that `take_effects` has not returned yet."""
         return bool(self._touched)
 
     def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> Effects | None:
         """
-        Return what is to be done now; None: nothing.
+        Return the pending effects, or None if there are none.
 
-        :param hold: leave new words where they are, for more to go with them, but for those of
-            instances where they are complete. What has ended is handed out in any case.
-        :param hold_ripe: leave those as well.
+        :param hold: hold back new statements for batching, except in instances where they are
+            complete. Finished instances are always returned.
+        :param hold_ripe: hold back complete statements too.
         """
         touched, self._touched = self._touched, {}
         for name, epoch in touched:
@@ -422,14 +427,14 @@ class Agreement:
                 self._touched[where] = instance
             else:
                 instance.flush(self._pending, self._now)
-        # Only now: they may have caught up further meanwhile.
+        # Do this last, since the subjects may have caught up further in the meantime.
         gone_on, self._gone_on = self._gone_on, {}
         for record in gone_on.values():
             self._hand_out(record)
         return self._pending.take()
 
     def _hand_out(self, record: Subject) -> None:
-        """Hand the next vector out, once, if it is there and all before it is settled."""
+        """Emit the next decided vector, once, when all earlier epochs are settled."""
         instance = record.live.get(record.settled + 1)
         if instance is not None and instance.subset.vector is not None and not instance.told:
             instance.told = True

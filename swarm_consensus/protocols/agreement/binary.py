@@ -1,20 +1,20 @@
 """
-Agreement on one bit, with liars, by a common coin: Mostefaoui, Moumen, Raynal (PODC 2014).
+Byzantine binary agreement with a common coin (Mostefaoui, Moumen, Raynal, PODC 2014).
 
-A round: every robot supports its side (SUPPORT, 'BVAL' in the paper). A side that f + 1 support is
-supported by all, so that what only liars want gets nowhere; one that 2f + 1 support is *possible*.
-Each robot holds to the first possible side (AUX) and waits for n - f robots that hold to possible
-ones. Where it sees one side only and the coin shows the same, that side is decided; it goes on with
-the one side that it saw, or else with the coin's.
+In each round, every robot supports its bit (SUPPORT, 'BVAL' in the paper). A bit with f + 1
+supporters is relayed by all, so a bit that only faulty robots support is never adopted; one with 2f
++ 1 is *possible*. Each robot announces the first possible bit (AUX) and waits for n - f
+announcements of possible bits. If it sees only one bit and the coin matches, that bit is decided.
+Otherwise it continues with the single bit it saw, or else with the coin.
 
-**CONF.** As published, one liar that controls the order of messages holds the robots for ever: it
-looks at the coin while one of them has not fixed yet what it saw, and makes it see the other side
-(MacBrough 2018; Tholoniat and Gramoli, FRIDA 2019). So before anybody gives a share of the coin,
-all say what they saw (CONF) and wait for n - f such words; by then it is settled which single side
-anybody can still come to see. The expected number of random rounds is 2. In rounds whose coin is
-fixed (coin.py) there is no secret to keep, and CONF is left out.
+**CONF.** In the published protocol, one faulty robot that controls message order can block progress
+forever: it reads the coin before some robot has fixed its view, and makes that robot see the other
+bit (MacBrough 2018; Tholoniat and Gramoli, FRIDA 2019). Before releasing a coin share, each robot
+therefore announces what it saw (CONF) and waits for n - f such messages, which fixes the only bit
+that any robot can still see alone. The expected number of random rounds is 2. Rounds with a fixed
+coin (coin.py) have no secret and skip CONF.
 
-How it ends, and what is left to do after it, is in `rounds.py`.
+`rounds.py` handles termination and the work that remains after it.
 """
 
 from __future__ import annotations
@@ -40,14 +40,14 @@ class RoundCoin(Protocol):
         """Return this robot's share of the coin of a round."""
 
     def valid(self, round_: int, sender: int, share: bytes) -> bool:
-        """Return whether that is the share of a robot."""
+        """Return whether a robot's share is valid."""
 
     def value(self, round_: int, shares: dict[int, bytes]) -> int:
-        """Return the side that the coin shows, from at least `threshold` valid shares."""
+        """Return the coin's value, from at least `threshold` valid shares."""
 
 
 class _Round:
-    """What is known of one round; sets of robots are bit masks."""
+    """State of one round; sets of robots are bit masks."""
 
     __slots__ = ('aux', 'conf', 'possible', 'refused', 'saw', 'shares', 'support', 'valid')
 
@@ -55,8 +55,8 @@ class _Round:
         self.support = [0, 0]
         self.possible = 0  # 1: side 0, 2: side 1
         self.aux = [0, 0]
-        self.saw = 0  # sides that n - f robots hold to, once that is known
-        self.conf = [0, 0, 0, 0]  # by what they saw
+        self.saw = 0  # sides in n - f AUX messages, once known
+        self.conf = [0, 0, 0, 0]  # indexed by the sides that the sender saw
         self.shares: dict[int, bytes] = {}
         self.valid: dict[int, bytes] = {}
         self.refused = 0
@@ -64,10 +64,10 @@ class _Round:
 
 class BinaryAgreement(Rounds[_Round]):
     """
-    One robot's part in one agreement.
+    One robot's state in one binary agreement.
 
-    :param confirm: test seam: False leaves CONF out, as the published version does.
-    :param fixed: test seam: the rule of the fixed coins.
+    :param confirm: test seam: False omits CONF, as the published version does.
+    :param fixed: test seam: returns the fixed coin of a round.
     """
 
     def __init__(
@@ -88,7 +88,7 @@ class BinaryAgreement(Rounds[_Round]):
         self._recall()
 
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
-        """Take in a share of a coin; it is checked when the coin is needed."""
+        """Store a coin share; it is validated when the coin is needed."""
         if self.over or not self.round <= round_ <= self.round + ROUNDS_AHEAD:
             return
         at = self._at(round_)
@@ -110,7 +110,7 @@ class BinaryAgreement(Rounds[_Round]):
                 return False
             at.conf[value] |= bit
         else:
-            # No robot of this variant says such a thing.
+            # No honest robot sends this in this protocol variant.
             return False
         return True
 
@@ -123,7 +123,7 @@ class BinaryAgreement(Rounds[_Round]):
         self._relay(round_, self._rounds[round_])
 
     def _relay(self, round_: int, at: _Round) -> None:
-        """Support what an honest robot supports."""
+        """Relay any side that at least one honest robot supports."""
         for side in (0, 1):
             if (
                 not at.support[side] >> self._me & 1
@@ -160,7 +160,7 @@ class BinaryAgreement(Rounds[_Round]):
             self._begin(side)
 
     def _look(self, at: _Round) -> None:
-        """Find out which sides are possible, and which are held to."""
+        """Determine which sides are possible, and which have enough AUX messages."""
         for side in (0, 1):
             supporters = (at.support[side] | self._ended[side]).bit_count()
             if supporters >= self._thresholds.honest_majority:
@@ -177,7 +177,7 @@ class BinaryAgreement(Rounds[_Round]):
         at.saw = self._enough(held[0], held[1], 0)
 
     def _confirmed(self, at: _Round) -> int:
-        """Say what was seen; return what n - f robots saw, all sides of it together, or 0."""
+        """Send CONF; return the union of the sides that n - f robots saw, or 0."""
         if not (at.conf[1] | at.conf[2] | at.conf[3]) >> self._me & 1:
             self._say(Kind.CONF, self.round, at.saw)
         spoke = at.conf[1] | at.conf[2] | at.conf[3]
@@ -188,7 +188,7 @@ class BinaryAgreement(Rounds[_Round]):
         return self._enough(alone[0], alone[1], at.conf[BOTH] if at.possible == BOTH else 0)
 
     def _enough(self, zero: int, one: int, both: int) -> int:
-        """Return the sides that n - f robots stand for, one alone where that is enough; else 0."""
+        """Return the sides backed by n - f robots, a single one if it suffices; else 0."""
         heard = self._thresholds.heard
         if zero.bit_count() >= heard:
             return 1
@@ -197,7 +197,7 @@ class BinaryAgreement(Rounds[_Round]):
         return BOTH if (zero | one | both).bit_count() >= heard else 0
 
     def _throw(self, at: _Round) -> int | None:
-        """Give our share of the coin; return the side that it shows, once enough have done so."""
+        """Send our coin share; return the coin's value once there are enough shares."""
         share = self._coin.share(self.round)
         self._voice.share(self._proposer, self.round, share)
         at.valid[self._me] = share

@@ -1,20 +1,20 @@
 """
 Reliable broadcast of one robot's value: Bracha, "Asynchronous Byzantine agreement protocols", 1987.
 
-Either every honest robot ends up with the same value of the proposer, or none with any. A robot
-echoes the first value that it gets from the proposer; enough echoes of one value make it *ready*,
-f + 1 ready robots make the others ready, and 2f + 1 deliver it.
+Either all honest robots deliver the same value from the proposer, or none delivers any. A robot
+echoes the first value it receives from the proposer. Enough echoes of one value make it *ready*, f
++ 1 ready robots make the others ready, and 2f + 1 deliver the value.
 
-Echoes carry the hash of the value only. The value itself goes out once from its proposer (DDS
-multicasts), in pieces that can each be checked against the hash, and whoever lacks some asks those
-who echoed it, one at a time, for what is missing. So the bytes are near n times the value and not
-n squared, also where the proposer lies: of 2f + 1 robots that were ready, f + 1 honest ones hold
-the value.
+Echoes carry only the value's hash. The proposer sends the value once (DDS multicasts it), in pieces
+that can each be verified against the hash. A robot requests missing pieces from the robots that
+echoed, one at a time. Traffic is therefore about n times the value size rather than n squared, even
+with a faulty proposer: of 2f + 1 ready robots, f + 1 honest ones hold the value.
 
-Where robots only crash, nobody sends different values. It is enough that f + 1 robots hold the
-value: one of them stays.
+With crash faults only, no robot sends conflicting values. It suffices that f + 1 robots hold the
+value, since one of them survives.
 
-An echo is a promise to hold the value, so it is kept on disk before the echo leaves (agreement.py).
+An echo is a promise to hold the value, so the value is persisted before the echo is sent
+(agreement.py).
 """
 
 from __future__ import annotations
@@ -40,9 +40,9 @@ def root_of(size: int, digests: tuple[bytes, ...]) -> bytes:
 @value
 class PieceRules:
     """
-    How values are cut; the same at every robot.
+    Rules for splitting values into pieces; the same on every robot.
 
-    :param value_bytes_max: largest value.
+    :param value_bytes_max: maximum size of a value.
     :param piece_bytes: size of every piece but the last.
     :raises ValueError: a value would have too many pieces.
     """
@@ -58,7 +58,7 @@ class PieceRules:
             )
 
     def count(self, size: int) -> int:
-        """Return how many pieces a value has; an empty one has one, too."""
+        """Return the number of pieces of a value; an empty value has one."""
         return max(1, -(-size // self.piece_bytes))
 
     def cut(self, subject: str, epoch: int, proposer: int, value: bytes) -> tuple[Piece, ...]:
@@ -72,7 +72,7 @@ class PieceRules:
         )
 
     def root(self, piece: Piece) -> bytes | None:
-        """Return the hash of the value that a piece is of; None: it is none of ours."""
+        """Return the hash of the value that a piece belongs to, or None if it is invalid."""
         count = self.count(piece.size)
         if piece.size > self.value_bytes_max or piece.index >= count:
             return None
@@ -86,13 +86,14 @@ class PieceRules:
         if len(piece.digests) != count or piece.digests[piece.index] != own:
             return None
         if any(len(each) != DIGEST_BYTES for each in piece.digests):
-            # Cut elsewhere, the same bytes have the same hash, but nobody could check a piece.
+            # Digests split at other offsets give the same root hash, but could not verify any
+            # piece.
             return None
         return root_of(piece.size, piece.digests)
 
 
 class _Held:
-    """A value of which some pieces are there."""
+    """A partly or fully received value."""
 
     __slots__ = ('digests', 'missing', 'parts', 'size')
 
@@ -114,13 +115,13 @@ class _Held:
 
 class ReliableBroadcast:
     """
-    One robot's part in the broadcast of one robot's value.
+    One robot's state in the broadcast of one proposer's value.
 
-    :param me: place of this robot.
-    :param proposer: whose value it is.
-    :param voice: says what is to be said.
-    :ivar delivered: the value, once it is certain that every honest robot gets it.
-    :ivar held: the value of the root that this robot echoed; to be kept on disk with the echo.
+    :param me: index of this robot.
+    :param proposer: index of the robot that broadcasts the value.
+    :param voice: records and sends this robot's statements.
+    :ivar delivered: the value, once every honest robot is certain to receive it.
+    :ivar held: the value that this robot echoed; it must be persisted with the echo.
     """
 
     def __init__(
@@ -131,8 +132,8 @@ class ReliableBroadcast:
         self._proposer = proposer
         self._voice = voice
         self._rules = rules
-        # More values of one proposer are never looked at here: the one that it sent us, those
-        # with echoes enough (each robot echoes once), and the one that honest robots are ready for.
+        # Only these values of a proposer matter: the one it sent us, those with enough echoes (each
+        # robot echoes once), and the one that honest robots are ready for.
         self._roots_max = 2 + thresholds.robots // thresholds.honest
         self._values: dict[bytes, _Held] = {}
         self._offered: bytes | None = None
@@ -152,7 +153,7 @@ class ReliableBroadcast:
                 masks[said] = 1 << me
 
     def restore(self, pieces: tuple[Piece, ...]) -> None:
-        """Take up the value that this robot held before a reboot."""
+        """Restore the value that this robot held before a reboot."""
         for piece in pieces:
             root = self._rules.root(piece)
             if root is not None:
@@ -161,13 +162,13 @@ class ReliableBroadcast:
                     self._offered = root
         self._advance()
 
-    # -- what was heard -------------------------------------------------------------------------
+    # -- received messages -------------------------------------------------------------------------
 
     def receive_piece(self, sender: int, piece: Piece) -> bool:
         """
-        Take in a piece.
+        Process a piece.
 
-        :returns: False where its sender, the proposer, sent one of another value before.
+        :returns: False if the sender is the proposer and previously sent a different value.
         """
         if self.delivered is not None:
             return True
@@ -180,18 +181,18 @@ class ReliableBroadcast:
             elif self._offered != root:
                 return False
         elif not self._attested(root):
-            # Only the proposer can say what its value is, or enough who heard it from it.
+            # Accept a value only from the proposer, or if enough robots attest to it.
             return True
         self._keep(root, piece)
         self._advance()
         return True
 
     def receive_echo(self, sender: int, root: bytes) -> bool:
-        """Take in an echo; returns False where that robot echoed another value before."""
+        """Process an echo; return False if the sender echoed another value before."""
         return self._hear(sender, root, self._echoes, self._echoed)
 
     def receive_ready(self, sender: int, root: bytes) -> bool:
-        """Take in a ready; returns False where that robot was ready for another value before."""
+        """Process a ready; return False if the sender was ready for another value before."""
         return self._hear(sender, root, self._readies, self._ready)
 
     def _hear(
@@ -205,13 +206,13 @@ class ReliableBroadcast:
             self._advance()
         return True
 
-    # -- what is there and what is missing ------------------------------------------------------
+    # -- held and missing pieces -------------------------------------------------------------------
 
     def wanted(self) -> tuple[bytes, tuple[int, ...], int] | None:
         """
-        Return (hash, missing pieces, mask of who holds it) of a value that is certain but not here.
+        Return (hash, missing pieces, holder mask) of an attested but incomplete value.
 
-        None where nothing is missing. Until any piece is here, the missing ones are not known: ().
+        Return None if nothing is missing. The missing pieces are () until the first piece arrives.
         """
         if self.delivered is not None:
             return None
@@ -234,7 +235,7 @@ class ReliableBroadcast:
     def pieces(
         self, subject: str, epoch: int, root: bytes, indexes: tuple[int, ...]
     ) -> tuple[Piece, ...]:
-        """Return pieces of a value that are here; all of them where `indexes` is ()."""
+        """Return the requested pieces that this robot holds; all if `indexes` is ()."""
         held = self._values.get(root)
         if held is None:
             return ()
@@ -247,19 +248,19 @@ class ReliableBroadcast:
 
     @property
     def echoed_by(self) -> int:
-        """Mask of the robots that hold what this robot echoed."""
+        """Mask of the robots that hold the value this robot echoed."""
         root = self._voice.echoed(self._proposer)
         return 0 if root is None else self._echoed.get(root, 0)
 
     @property
     def begun(self) -> bool:
-        """Whether the proposer has been heard with a value."""
+        """Whether a value has been received from the proposer."""
         return self._offered is not None
 
     # -- the rules ------------------------------------------------------------------------------
 
     def _attested(self, root: bytes) -> bool:
-        """Return whether an honest robot says that this is the proposer's value."""
+        """Return whether the proposer or at least one honest robot attests to this value."""
         honest = self._thresholds.honest
         return (
             self._offered == root
@@ -269,9 +270,9 @@ class ReliableBroadcast:
 
     def _certainty(self, root: bytes) -> tuple[bool, int]:
         """
-        Return how sure it is that robots which answer hold a value; the surest is asked for first.
+        Rank how surely responsive robots hold a value; the best is requested first.
 
-        Of one that its proposer alone vouches for, nobody else may have anything.
+        No other robot may hold a value that only its proposer attests to.
         """
         ready = self._ready.get(root, 0).bit_count() >= self._thresholds.honest
         return ready, self._echoed.get(root, 0).bit_count()

@@ -1,16 +1,16 @@
 """
-How a robot that was away learns what the others have settled meanwhile.
+Catching up on the epochs that were settled while a robot was absent.
 
-It asks for the *standings* (which epoch each subject has come to), page by page, and for the
-outcomes of the subjects in which it is behind. An outcome is believed when f + 1 robots say the
-same: one of them, at least, is honest.
+The robot requests the *standings* (each subject's current epoch) page by page, and then the
+outcomes of the subjects in which it is behind. It accepts an outcome that f + 1 robots report,
+since at least one of them is honest.
 
-A robot that lost what it said (its disk is new) counts as faulty in all that was under way. It asks
-every robot for its standings and says nothing at all before n - f have answered; after that it is
-silent in what they named, and takes part in everything newer.
+A robot that lost its state (its disk is new) counts as faulty in all instances that were in
+progress. It requests every robot's standings and stays silent until n - f have responded. It then
+stays silent only in the epochs they named, and takes part in newer ones.
 
-Anybody may claim that this robot is behind. So each robot may keep a part only of what is asked for
-busy, what is claimed is asked for a few times, and nothing else follows from it.
+Any robot may falsely claim that this one is behind. Each robot's claims are therefore limited to a
+quota, each claim is queried only a few times, and claims have no other effect.
 """
 
 from __future__ import annotations
@@ -30,20 +30,21 @@ from swarm_consensus.protocols.agreement.subject import Subjects
 from swarm_consensus.protocols.agreement.telling import Post
 from swarm_consensus.protocols.values import value
 
-# Subjects asked for in one tick, and how often each is asked for: a liar may name what nobody has.
+# Maximum subjects queried per tick, and queries per subject: a faulty robot may name nonexistent
+# ones.
 ASKED_A_TICK_MAX = 16
 ASKED_TIMES_MAX = 8
-# Subjects in which this robot is behind, as one robot claims; it is asked for the next page of its
-# standings only when there is room for all of it.
+# Maximum open claims per robot; its next page of standings is requested only if the whole page
+# fits.
 CLAIMS_MAX = 2 * STANDINGS_MAX
-# Outcomes that one robot told and that are not certain yet.
+# Maximum size of the unconfirmed outcomes from one robot.
 TOLD_BYTES_MAX = 1 << 20
-# Times that a robot is asked for its standings before another one is.
+# Number of standings requests to one robot before another is tried.
 STANDINGS_TIMES_MAX = 4
 
 
 class _Wanted:
-    """A subject in which this robot is behind, as somebody claims, who may lie."""
+    """A subject in which a peer claims, perhaps falsely, that this robot is behind."""
 
     __slots__ = ('claimed_by', 'due', 'epoch', 'heard', 'times', 'told')
 
@@ -56,14 +57,14 @@ class _Wanted:
         self.told: dict[int, OutcomeNotification] = {}
 
     def hear(self, place: int, epoch: int, due: int) -> None:
-        """Note that a robot claims it."""
+        """Record a robot's claim."""
         self.epoch = max(self.epoch, epoch)
         if not self.heard >> place & 1:
             self.heard |= 1 << place
             self.hope(due)
 
     def hope(self, due: int) -> None:
-        """Ask soon and often again: once for each robot that claims it, and that tells it."""
+        """Reset the retries; this happens once per robot that claims or reports the subject."""
         self.due = min(self.due, due)
         self.times = 0
 
@@ -83,10 +84,10 @@ class _Asked:
 @value
 class Certain:
     """
-    What f + 1 robots say.
+    An outcome confirmed by f + 1 robots.
 
-    :param outcome: of the epoch.
-    :param recent: (epoch, hash of its outcome) of the epoch and of some before it, oldest first.
+    :param outcome: outcome of the epoch.
+    :param recent: (epoch, outcome hash) of this epoch and some earlier ones, oldest first.
     """
 
     epoch: int
@@ -96,11 +97,11 @@ class Certain:
 
 class CatchUp:
     """
-    The catching up of one robot.
+    One robot's catch-up state.
 
-    :param subjects: how each stands here.
+    :param subjects: local state of each subject.
     :param post: sends a message.
-    :ivar listening: this robot says nothing at all yet.
+    :ivar listening: whether this robot is still completely silent.
     """
 
     def __init__(
@@ -124,22 +125,22 @@ class CatchUp:
         self._asked: dict[int, _Asked] = {}
         self._next = me
         self._answered: set[int] = set()
-        # In which epochs of a subject a robot that lost what it said stays silent.
+        # Last epoch, by subject, in which a robot that lost its state stays silent.
         self._silent_to: dict[str, int] = {}
         self.listening = config.lost and bool(self._others)
 
     @property
     def idle(self) -> bool:
-        """Whether nothing is due by time alone."""
+        """Whether no timer-driven work is pending."""
         return not self._wanted and not self._asked
 
     def mute(self, subject: str, epoch: int) -> bool:
-        """Return whether this robot may have spoken there and forgotten it."""
+        """Return whether this robot may have voted in an epoch before losing its state."""
         return self.listening or epoch <= self._silent_to.get(subject, 0)
 
     @property
     def recovering(self) -> bool:
-        """Whether this robot is still silent anywhere."""
+        """Whether this robot must still stay silent in any epoch."""
         if self.listening:
             return True
         for name, epoch in tuple(self._silent_to.items()):
@@ -150,7 +151,7 @@ class CatchUp:
     # -- standings ------------------------------------------------------------------------------
 
     def look_around(self, now: int) -> None:
-        """Ask for the standings: f + 1 robots, or all where this one lost what it said."""
+        """Request standings from f + 1 robots, or from all if this one lost its state."""
         self._answered.clear()
         wanted = len(self._others) if self.listening else self._thresholds.honest
         for _ in range(min(wanted, len(self._others))):
@@ -164,25 +165,28 @@ class CatchUp:
                 return
 
     def standings(self, place: int, page: Standings, now: int) -> None:
-        """Take in how the subjects stand at a robot that was asked."""
+        """Process a requested page of a robot's standings."""
         asked = self._asked.get(place)
         if asked is None or page.after != asked.after:
             return
         asked.named += len(page.standings)
         if asked.named > self._config.subjects_max:
-            # No robot has so many: it would go on for ever. Its answer does not count.
+            # No honest robot has this many subjects, and paging might never finish. Discard the
+            # response.
             del self._asked[place]
             return
         for name, settled, newest in page.standings:
             if settled > self._subjects.settled(name):
                 self._want(place, name, settled, now)
             if self.listening:
-                # A liar can keep this robot silent in one subject, but not make it contradict
-                # itself: it has lost its disk, so it counts as faulty in what was under way.
+                # A faulty robot can keep this one silent in a subject, but cannot make it
+                # contradict itself: having lost its disk, it counts as faulty in the instances that
+                # were in progress.
                 epoch = max(settled, newest, self._silent_to.get(name, 0))
                 self._silent_to[name] = epoch
                 if newest > settled:
-                    # The others settle it without this robot; nobody claims that they have.
+                    # The peers will settle this epoch without this robot, and none will send a
+                    # claim.
                     self._want(self._me, name, newest, now + self._config.resend_ticks)
         if page.more and page.standings and page.standings[-1][0] > asked.after:
             asked.after = page.standings[-1][0]
@@ -196,8 +200,8 @@ class CatchUp:
     # -- outcomes -------------------------------------------------------------------------------
 
     def behind(self, place: int, name: str, epoch: int, now: int) -> None:
-        """Note that an epoch is settled that is not settled here, as a robot claims."""
-        # It may be settled here, too, in a moment.
+        """Record a robot's claim that an epoch is settled that is not settled here."""
+        # Delay the query, since the epoch may be about to settle here too.
         self._want(place, name, epoch, now + self._config.resend_ticks)
 
     def _want(self, place: int, name: str, epoch: int, due: int) -> None:
@@ -220,9 +224,9 @@ class CatchUp:
 
     def told(self, place: int, told: OutcomeNotification, now: int) -> Certain | None:
         """
-        Take in how a subject stands at another robot.
+        Process another robot's report of a subject's outcome.
 
-        :returns: what is newer than ours and certain; None: nothing yet.
+        :returns: a confirmed outcome newer than ours, or None if there is none yet.
         """
         name = told.subject
         settled = self._subjects.settled(name)
@@ -246,7 +250,7 @@ class CatchUp:
                 said.setdefault((epoch, outcome), set()).add(robot)
         certain = [key for key, by in said.items() if len(by) >= self._thresholds.honest]
         new = sorted(key for key in certain if key[0] > settled)
-        # The newest that is certain is the newest of somebody, and comes with it in full.
+        # The newest confirmed epoch is some robot's latest, so its report has the full outcome.
         for count in range(len(new), 0, -1):
             epoch = new[count - 1][0]
             for each in wanted.told.values():
@@ -260,7 +264,7 @@ class CatchUp:
         return None
 
     def _note(self, wanted: _Wanted, place: int, told: OutcomeNotification) -> bool:
-        """Note what a robot told; returns whether there was room."""
+        """Store a robot's report; return False if that would exceed its quota."""
         before = wanted.told.get(place)
         spared = 0 if before is None else len(before.outcome)
         total = self._told_bytes[place] - spared + len(told.outcome)
@@ -273,7 +277,7 @@ class CatchUp:
     # -- time -----------------------------------------------------------------------------------
 
     def tick(self, now: int) -> None:
-        """Ask again what was not answered."""
+        """Retry the unanswered requests."""
         for place, asked in tuple(self._asked.items()):
             if now < asked.due or self._claims[place] + STANDINGS_MAX > CLAIMS_MAX:
                 continue

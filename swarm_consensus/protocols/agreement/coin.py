@@ -1,13 +1,13 @@
 """
-Coins: the chance that ends what no rule can decide (Fischer, Lynch, Paterson 1985).
+Coins: the randomness needed for termination (Fischer, Lynch, Paterson 1985).
 
-A *common* coin shows all robots the same side, and nobody knows it before f + 1 robots have given
-their shares, so the liars cannot arrange themselves against it. It needs keys (`swarm keys`). A
-*local* coin is each robot's own.
+A *common* coin has the same value for all robots and is unpredictable until f + 1 robots have
+released their shares, so faulty robots cannot adapt to it. It needs keys (`swarm keys`). A *local*
+coin is private to each robot.
 
-The first two rounds use no chance at all: their coin is 1, then 0, for everybody. What nearly all
-robots want from the start is then decided in one or two rounds without a single share. Known
-beforehand, such a round cannot be relied on to end anything, so every third round is random.
+The first two rounds use fixed coins: 1, then 0. A value that nearly all robots prefer from the
+start is then decided in one or two rounds without any shares. Predictable rounds cannot guarantee
+termination, so every third round is random.
 """
 
 from __future__ import annotations
@@ -19,38 +19,38 @@ FIXED = (1, 0, None)
 
 
 def fixed_coin(round_: int) -> int | None:
-    """Return the side that the coin of a round shows by rule; None: it is thrown."""
+    """Return the fixed coin value of a round, or None if the round is random."""
     return FIXED[round_ % len(FIXED)]
 
 
 class CommonCoin(Protocol):
     """
-    A coin that the robots throw together; made from keys (transport/threshold_coin.py).
+    A coin that the robots flip together, built from keys (transport/threshold_coin.py).
 
-    :ivar threshold: how many robots' shares show the side: f + 1.
+    :ivar threshold: number of shares needed to reveal the value: f + 1.
     """
 
     threshold: int
 
     def share(self, name: bytes) -> bytes:
-        """Return this robot's share of the coin of a name; always the same one."""
+        """Return this robot's share of the named coin; the result is deterministic."""
 
     def valid(self, name: bytes, robot: str, share: bytes) -> bool:
-        """Return whether that is the share of a robot. Never raises on what a peer sent."""
+        """Return whether a robot's share is valid. Never raises on peer input."""
 
     def value(self, name: bytes, shares: Mapping[str, bytes]) -> int:
         """
-        Return the side, 0 or 1; the same from any shares.
+        Return the coin's value, 0 or 1, which is the same for any set of shares.
 
-        :param shares: at least `threshold` valid ones, by robot.
+        :param shares: at least `threshold` valid shares, by robot.
         """
 
 
 def coin_name(subject: str, epoch: int, proposer: int, round_: int) -> bytes:
     """
-    Return the name of one coin; every agreement and round has its own.
+    Return the name of a coin, unique to its agreement and round.
 
-    Two agreements with one coin would tell each other's secret.
+    Two agreements that shared a coin would reveal its value to each other.
     """
     text = subject.encode()
     numbers = b''.join(number.to_bytes(8, 'big') for number in (epoch, proposer, round_))

@@ -1,4 +1,4 @@
-"""How one robot's part in the agreement is set up: each setting with its meaning."""
+"""Configuration of the agreement on one robot."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.protocols.agreement.messages import ROBOTS_MAX
 from swarm_consensus.protocols.agreement.quorum import Thresholds
 from swarm_consensus.protocols.values import value
 
-# A wait for something that did not come is doubled up to so many times resend_ticks.
+# Maximum retry backoff, as a multiple of resend_ticks.
 BACKOFF_MAX = 32
 
 _FROM_1 = (
@@ -26,27 +26,28 @@ class AgreementConfig:
     """
     Settings of one robot; all but `robot` and `lost` are the same at every robot.
 
-    Times are ticks; the length of a tick is the caller's choice.
+    Times are in ticks; the caller chooses the tick length.
 
     :param robots: all robots of the swarm, this one included, in any order.
-    :param faults_max: f, how many of them may be faulty.
-    :param lies: whether a faulty robot may do anything, or only stop.
-    :param resend_ticks: time without progress of an instance after which this robot says again
-        what it said, and asks the others to; doubled each time up to BACKOFF_MAX. Shorter: losses
-        cost less time. Longer: fewer bytes where an instance has to wait.
-    :param window: epochs of one subject under way at once. A robot that is further behind than this
-        catches up by outcomes instead of taking part.
-    :param instances_max: instances under way at once, over all subjects; a peer alone may open its
-        share of them.
-    :param kept_max: settled instances kept for robots that are behind; the oldest goes first.
-    :param subjects_max: subjects that are remembered.
-    :param value_bytes_max: largest input.
-    :param outcome_bytes_max: largest outcome.
-    :param piece_bytes: inputs travel in pieces of this size.
-    :param budgeted: robots have so few bytes to send that an answer may be late without a loss.
-    :param lost: what this robot said before is lost, with its disk. It listens until it knows what
-        was under way, and stays silent in that.
-    :raises ConfigError: settings that cannot keep the promise.
+    :param faults_max: f, the maximum number of faulty robots.
+    :param lies: whether faults are Byzantine rather than only crashes.
+    :param resend_ticks: ticks without progress after which this robot resends an instance's
+        statements and asks its peers to; doubled each time up to BACKOFF_MAX. Shorter values
+        recover faster from loss; longer ones save bytes while an instance waits.
+    :param window: maximum concurrent epochs per subject. A robot that is further behind catches up
+        from outcomes instead of taking part.
+    :param instances_max: maximum concurrent instances across all subjects; a single peer may open
+        only its share.
+    :param kept_max: maximum settled instances retained for lagging robots; the oldest is evicted
+        first.
+    :param subjects_max: maximum number of stored subjects.
+    :param value_bytes_max: maximum size of an input.
+    :param outcome_bytes_max: maximum size of an outcome.
+    :param piece_bytes: size of the pieces in which inputs are sent.
+    :param budgeted: whether bandwidth is so limited that a response may be late without being lost.
+    :param lost: whether this robot lost its persisted state. It then listens until it knows which
+        instances were in progress, and stays silent in those.
+    :raises ConfigError: the settings cannot provide the guarantees.
     """
 
     robot: str
@@ -76,17 +77,17 @@ class AgreementConfig:
                 raise ConfigError(f'{name} is {getattr(self, name)}; the least is 1')
         if self.value_bytes_max < 0:
             raise ConfigError(f'value_bytes_max is {self.value_bytes_max}; the least is 0')
-        # Their own checks, now and not with the first message.
+        # Run their validation now rather than at the first message.
         _ = self.thresholds, self.pieces
 
     @property
     def thresholds(self) -> Thresholds:
-        """Return how many robots each rule counts to."""
+        """Return the quorum thresholds."""
         return Thresholds(len(self.robots), self.faults_max, self.lies)
 
     @property
     def pieces(self) -> PieceRules:
-        """Return how inputs are cut."""
+        """Return the rules for splitting inputs into pieces."""
         try:
             return PieceRules(self.value_bytes_max, self.piece_bytes)
         except ValueError as error:

@@ -1,12 +1,12 @@
 """
-What one step of the agreement wants done, as one immutable batch, in the order of its fields.
+The effects of one agreement step, as an immutable batch to execute in field order.
 
-1. `keep` is made durable, all or nothing, after every earlier one. It is what binds this robot of
-   what it has said (voice.py), and what it has promised, so nothing of `send` may leave before.
-2. `send` leaves.
-3. `opened`, `caught_up`, `decided` and `contradictions` are told: what was decided comes after what
-   was caught up, and rests on it. Each `Decided` is answered by `Agreement.settle` with the
-   outcome, before the next step.
+1. Persist `keep` atomically, after all earlier batches. It records this robot's binding statements
+   (voice.py) and promises, so nothing in `send` may be sent before that.
+2. Send the messages in `send`.
+3. Report `opened`, `caught_up`, `decided` and `contradictions`; decisions follow and build on the
+   caught-up epochs. Answer each `Decided` by calling `Agreement.settle` with the outcome before the
+   next step.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ class Send:
     """
     One message.
 
-    :param to: robots that it is for, never this one; () for every robot.
+    :param to: recipients, never including this robot; () means all robots.
     """
 
     to: tuple[str, ...]
@@ -29,19 +29,19 @@ class Send:
 
 @value
 class SaidKept:
-    """To be kept: everything that this robot said in an instance."""
+    """Persistent record of all of this robot's statements in an instance."""
 
     statement: Statement
 
     @property
     def key(self) -> str:
-        """Under which name."""
+        """The storage key."""
         return said_key(self.statement.subject, self.statement.epoch)
 
 
 @value
 class InputKept:
-    """To be kept: a robot's input, which this robot has promised to hold."""
+    """Persistent record of a robot's input, which this robot has promised to hold."""
 
     subject: str
     epoch: int
@@ -50,19 +50,19 @@ class InputKept:
 
     @property
     def key(self) -> str:
-        """Under which name."""
+        """The storage key."""
         return input_key(self.subject, self.epoch, self.proposer)
 
 
 @value
 class SubjectKept:
     """
-    To be kept: how a subject stands.
+    Persistent record of a subject's state.
 
-    :param epoch: the newest one settled.
-    :param outcome: of that epoch.
-    :param recent: (epoch, hash of the outcome) of it and of some before it.
-    :param missed: settled epochs in which this robot has never said anything and still may.
+    :param epoch: newest settled epoch.
+    :param outcome: outcome of that epoch.
+    :param recent: (epoch, outcome hash) of that epoch and some earlier ones.
+    :param missed: settled epochs in which this robot has never voted and still may.
     """
 
     subject: str
@@ -73,7 +73,7 @@ class SubjectKept:
 
     @property
     def key(self) -> str:
-        """Under which name."""
+        """The storage key."""
         return f'subject/{self.subject}'
 
 
@@ -82,18 +82,18 @@ KEPT_TYPES = (SaidKept, InputKept, SubjectKept)
 
 
 def said_key(subject: str, epoch: int) -> str:
-    """Return under which name what was said in an instance is kept."""
+    """Return the storage key for the statements of an instance."""
     return f'said/{epoch}/{subject}'
 
 
 def input_key(subject: str, epoch: int, proposer: int) -> str:
-    """Return under which name an input is kept."""
+    """Return the storage key for an input."""
     return f'input/{epoch}/{proposer}/{subject}'
 
 
 @value
 class Opened:
-    """An instance is under way in which this robot has not put anything in yet."""
+    """An instance has started and still needs this robot's input."""
 
     subject: str
     epoch: int
@@ -102,9 +102,9 @@ class Opened:
 @value
 class Decided:
     """
-    An instance has ended, and all before it of its subject are settled.
+    An instance has finished, and all earlier epochs of its subject are settled.
 
-    :param vector: for each robot, in sorted order, its input, or None where it is not in.
+    :param vector: each robot's input, in sorted robot order; None if it is not included.
     """
 
     subject: str
@@ -115,9 +115,9 @@ class Decided:
 @value
 class CaughtUp:
     """
-    Others have settled an epoch without this robot.
+    Peers have settled an epoch without this robot.
 
-    :param outcome: as enough of them said it for one, at least, to be honest.
+    :param outcome: outcome, reported by enough peers that at least one is honest.
     """
 
     subject: str
@@ -128,10 +128,10 @@ class CaughtUp:
 @value
 class Contradiction:
     """
-    A robot said two things of which an honest one says only one.
+    Evidence that a robot sent two conflicting messages.
 
-    :param first: what it said before, as the caller handed it in (its `witness`).
-    :param second: what it said now.
+    :param first: the earlier message, with the `witness` that the caller passed in.
+    :param second: the new message.
     """
 
     robot: str
@@ -144,9 +144,9 @@ class Contradiction:
 @value
 class Effects:
     """
-    One batch of work; the order stands at the top of this module.
+    One batch of effects; the module docstring gives their order.
 
-    :param keep: names, and what is to be kept under them; None: nothing any more.
+    :param keep: storage keys and the values to persist; None deletes a key.
     """
 
     keep: tuple[tuple[str, Kept | None], ...] = ()

@@ -1,11 +1,11 @@
-"""The errors of this room: a caller's mistake in the settings, and a broken invariant."""
+"""Errors of this package: invalid settings and broken invariants."""
 
 from __future__ import annotations
 
 
 class ConfigError(ValueError):
-    """Settings that cannot keep the promise; the text says why and what to change."""
+    """The settings cannot provide the guarantees; the message explains the fix."""
 
 
 class InvariantError(AssertionError):
-    """The caller broke a rule of this room, or the room itself did; the robot must stop."""
+    """The caller or this package violated an invariant; the robot must stop."""

@@ -1,28 +1,28 @@
 """
-Agreement on one bit by local coins, where there are no keys: after Ben-Or (PODC 1983).
+Binary agreement with local coins, for swarms without keys (Ben-Or, PODC 1983).
 
-A round has two halves. The first tries to settle on one side: what n - f robots hold to, or
-*neither*. At most one side can come out of it. The second lets everybody learn what came out:
+A round has two halves. The first yields the value that n - f robots vote for, or *neither*; at most
+one value can result. The second distributes that result:
 
-- n - f robots have the side: it is decided, and
-- everybody who hears of it at all goes on with it;
-- where all had neither, each throws its own coin.
+- if n - f robots report the value, it is decided;
+- any robot that receives the value adopts it for the next round;
+- if all report neither, each robot flips its own coin.
 
-Who decided a side leaves nobody without it, so the next round ends for all the others.
+Once a robot decides a value, all others adopt it, so they decide in the next round.
 
-**With liars** (n >= 3f + 1) both halves pass through the filter of MMR14, section 3: what only
-liars say never becomes *possible*, and a robot holds to possible things only. The second half has
-three things to say, the two sides and 'neither', and is filtered like the first (the binary value
-broadcast of the paper works for any number of values). So no signature is needed anywhere.
+**With Byzantine faults** (n >= 3f + 1), both halves use the filter of MMR14, section 3: a value
+sent only by faulty robots never becomes *possible*, and robots vote only for possible values. The
+second half has three values (0, 1 and 'neither') and is filtered the same way, since the paper's
+binary value broadcast works for any number of values. No signatures are needed.
 
-**Where robots only crash** (n >= 2f + 1) there is nothing to filter: a side that more than half of
-all robots hold to comes out of the first half, and f + 1 words in the second decide it.
+**With crash faults only** (n >= 2f + 1), no filter is needed: the first half yields a value that a
+majority of all robots vote for, and f + 1 votes in the second half decide it.
 
-How it ends, and what is left to do after it, is in `rounds.py`.
+See `rounds.py` for termination and the duties after a decision.
 
-Expected rounds: one, where all want the same. Else the robots have to throw alike, which takes up
-to 2^(n - f) rounds against a network that reads every message and orders them at will, and a few on
-any network that does not: the first two rounds' coins are the same at all robots (coin.py).
+Unanimous inputs take one round. Otherwise the coins must agree, which takes up to 2^(n - f)
+expected rounds against an adversary that reads and reorders all messages, and a few rounds on other
+networks: the first two rounds use the same coin at all robots (coin.py).
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ NEITHER = 2
 
 
 class _Half:
-    """What is known of half a round; sets of robots are bit masks."""
+    """State of one half of a round; sets of robots are bit masks."""
 
     __slots__ = ('held', 'possible', 'support')
 
@@ -50,7 +50,7 @@ class _Half:
 
     @property
     def spoke(self) -> int:
-        """Who holds to anything."""
+        """Mask of the robots that have voted for any value."""
         spoke = 0
         for held in self.held:
             spoke |= held
@@ -72,9 +72,9 @@ _FIRST = frozenset({Kind.SUPPORT, Kind.AUX})
 
 class GradedAgreement(Rounds[_Round]):
     """
-    One robot's part in one agreement.
+    One robot's state in one binary agreement.
 
-    :param random: this robot's own coin.
+    :param random: source of this robot's local coin.
     """
 
     def __init__(
@@ -85,7 +85,7 @@ class GradedAgreement(Rounds[_Round]):
         self._recall()
 
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
-        """Pass over a share: there is no common coin here."""
+        """Ignore the share; this protocol has no common coin."""
 
     def _note_word(self, round_: int, kind: Kind, value: int, bit: int) -> bool:
         if kind is Kind.CONF:
@@ -115,7 +115,7 @@ class GradedAgreement(Rounds[_Round]):
         return 0 if value == NEITHER else self._ended[value]
 
     def _relay(self, round_: int, kind: Kind, half: _Half) -> None:
-        """Support what an honest robot supports."""
+        """Relay any value that at least one honest robot supports."""
         for value in range(len(half.support)):
             supporters = half.support[value] | self._ended_for(value)
             if (
@@ -125,7 +125,7 @@ class GradedAgreement(Rounds[_Round]):
                 self._say(kind, round_, value)
 
     def _filter(self, kind: Kind, half: _Half) -> None:
-        """Let pass what honest robots support, and hold to the first thing that passes."""
+        """Mark values with enough honest support as possible, and vote for the first."""
         if not self._thresholds.lies:
             half.possible = [True] * len(half.possible)
             return
@@ -138,7 +138,7 @@ class GradedAgreement(Rounds[_Round]):
                     self._say(_SUPPORTS[kind], self.round, value)
 
     def _held(self, half: _Half) -> list[int]:
-        """Return for each thing who holds to it, possible things only."""
+        """Return the mask of voters for each value, counting only possible values."""
         spoke = half.spoke
         return [
             held | self._ended_for(value) & ~spoke if half.possible[value] else 0
@@ -161,13 +161,14 @@ class GradedAgreement(Rounds[_Round]):
                 return
 
     def _first_half(self, half: _Half) -> int | None:
-        """Return what comes out of the first half, or None while too few have spoken."""
+        """Return the result of the first half, or None if too few robots have voted."""
         zero, one = self._held(half)
         if (zero | one).bit_count() < self._thresholds.heard:
             return None
         if not half.spoke >> self._me & 1:
-            # Without an input yet, where robots only crash (with liars, what passes the filter is
-            # said). Others may count on our word: that of a robot that crashed reaches only some.
+            # This robot has no input yet (crash mode only; Byzantine mode votes for a filtered
+            # value). Peers may need our vote, because a crashed robot's vote reaches only some of
+            # them.
             return None
         needed = self._thresholds.heard if self._thresholds.lies else self._thresholds.majority
         if zero.bit_count() >= needed:
@@ -175,7 +176,7 @@ class GradedAgreement(Rounds[_Round]):
         return 1 if one.bit_count() >= needed else NEITHER
 
     def _second_half(self, half: _Half) -> bool:
-        """End the round if enough have spoken; returns whether it ended."""
+        """Finish the round if enough robots have voted; return whether it finished."""
         zero, one, neither = self._held(half)
         if (zero | one | neither).bit_count() < self._thresholds.heard:
             return False

@@ -1,4 +1,4 @@
-"""One instance as its robot keeps it: the protocol, evidence, and when to say things again."""
+"""Local state of one instance: the protocol, evidence and retransmission timers."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ from swarm_consensus.protocols.agreement.pending import Pending
 from swarm_consensus.protocols.agreement.slots import Slot, contradiction, slots
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 
-# Messages of one robot about one instance that are kept as evidence, each with something new in it.
-# An honest robot has something new to say a few times; a liar that says more gets away with what
-# came after.
+# Maximum number of messages kept as evidence per robot and instance, each with new content. An
+# honest robot sends only a few; contradictions beyond the limit cannot be proven.
 EVIDENCE_MAX = 32
 
 
 class _Heard:
-    """What one robot said that others can be shown."""
+    """One robot's messages that can be used as evidence."""
 
     __slots__ = ('messages', 'slots')
 
@@ -29,14 +28,14 @@ class _Heard:
 
 class Instance:
     """
-    An instance, from its first message until nobody needs it any more.
+    An agreement instance, from its first message until it is no longer needed.
 
-    :param subset: the protocol of the subject and epoch.
-    :param opener: who spoke first of it.
-    :ivar passed: mask of the robots that have said that they have settled it, or a newer one.
-    :ivar accused: mask of the robots whose contradiction was handed out.
-    :ivar told: the vector was handed out.
-    :ivar budgeted: as in the settings.
+    :param subset: protocol state for the subject and epoch.
+    :param opener: index of the robot that sent the first message.
+    :ivar passed: mask of the robots that reported settling this instance or a newer one.
+    :ivar accused: mask of the robots whose contradiction has been reported.
+    :ivar told: whether the vector has been delivered.
+    :ivar budgeted: copy of `AgreementConfig.budgeted`.
     """
 
     def __init__(
@@ -73,18 +72,18 @@ class Instance:
     # -- time -----------------------------------------------------------------------------------
 
     def progressed(self, now: int) -> None:
-        """Note that this robot had something new to say: nothing is missing so far."""
+        """Restart the retransmission timer after this robot made progress."""
         if not self.budgeted:
             self._wait = self._resend_ticks
         elif not self._repeated:
             self._wait = max(self._resend_ticks, self._wait // 2)
-        # Else the wait was too short for answers that have to queue, and stays longer (Karn's rule;
-        # RFC 6298, 5): words that were not lost would fill the queues when they are said again.
+        # After a retransmission, keep the longer wait (Karn's rule; RFC 6298, 5): responses may
+        # just be queued, and resending messages that were not lost would fill the queues.
         self._repeated = False
         self._due = now + self._wait
 
     def due(self, now: int) -> bool:
-        """Return whether it is time to say everything again; the next time is later each time."""
+        """Return whether a full retransmission is due, and back off if so."""
         if now < self._due:
             return False
         self._wait = min(2 * self._wait, BACKOFF_MAX * self._resend_ticks)
@@ -96,10 +95,10 @@ class Instance:
 
     def may_answer(self, robot: int, now: int) -> bool:
         """
-        Return whether a robot that lacks something is to be answered; not too often.
+        Return whether the rate limit allows answering a lagging robot.
 
-        Where bytes are few all hear the answer, which costs no more, and whoever asks for the same
-        a moment later has it already (as in Floyd et al., "A reliable multicast framework", 1997).
+        Under a byte budget the answer is broadcast at no extra cost, so it also serves robots that
+        ask shortly afterward (as in Floyd et al., "A reliable multicast framework", 1997).
         """
         if self.budgeted:
             if now < self._all_answered:
@@ -113,11 +112,11 @@ class Instance:
 
     def pull(self, pending: Pending, muted: Collection[int]) -> None:
         """
-        Ask for values that are certain and not here: a robot that holds them, another each time.
+        Request confirmed but missing values, from a different holder each time.
 
-        Not at the first time, when a value may be on its way still.
+        The first call sends no request, because the value may still be in flight.
 
-        :param muted: robots that are not heard.
+        :param muted: robots whose messages are ignored.
         """
         me = self._rules.me
         for proposer, root, indexes, mask in self.subset.wanted():
@@ -135,10 +134,10 @@ class Instance:
 
     def offer(self) -> tuple[Piece, ...]:
         """
-        Return a piece of this robot's input for those that may lack it; () where nobody does.
+        Return a piece of this robot's input for peers that may lack it; () if all have it.
 
-        Whoever has one piece asks for those that it misses, so one is enough; another one each
-        time.
+        One piece is enough, because its receiver requests the rest. Each call returns a different
+        piece.
         """
         everybody = (1 << len(self._rules.robots)) - 1
         if self.subset.holders_of_mine() == everybody:
@@ -147,14 +146,14 @@ class Instance:
         self._offers += 1
         return pieces[self._offers % len(pieces) :][:1] if pieces else ()
 
-    # -- what is to be kept ---------------------------------------------------------------------
+    # -- persistence -------------------------------------------------------------------------------
 
     def flush(self, pending: Pending, now: int, end: bool = False) -> None:
         """
-        Keep and send what is new.
+        Persist and send new statements.
 
-        :param end: also that it is over, which goes out with the ticks, of many at once: nobody
-            waits for it.
+        :param end: whether to also announce completion, which is not urgent and is batched on
+            ticks.
         """
         voice = self.subset.voice
         if voice.silent and not (end and voice.settled_untold):
@@ -166,7 +165,7 @@ class Instance:
         pending.post((), voice.take_new(end))
 
     def _keep(self, pending: Pending) -> None:
-        """Have on disk what must be there before the new things that were said may leave."""
+        """Persist the state that must be durable before new statements are sent."""
         statement = self.subset.voice.everything(False)
         pending.keep(SaidKept(statement))
         for proposer, _ in statement.echoes:
@@ -176,23 +175,23 @@ class Instance:
                 pending.keep(InputKept(self.subject, self.epoch, proposer, value))
 
     def restored(self, proposers: Iterable[int]) -> None:
-        """Note which inputs are on disk already."""
+        """Record which inputs are already on disk."""
         self._kept.update(proposers)
 
     @property
     def kept(self) -> frozenset[int]:
-        """Whose inputs are on disk."""
+        """Proposers whose inputs are on disk."""
         return frozenset(self._kept)
 
     # -- evidence -------------------------------------------------------------------------------
 
     def hear_settled(self, sender: int, outcome: bytes) -> bool:
-        """Note that a robot has settled it; returns False where it named another outcome before."""
+        """Record that a robot has settled; return False if it reported another outcome before."""
         self.passed |= 1 << sender
         return self._outcomes.setdefault(sender, outcome) == outcome
 
     def remember(self, sender: int, message: Statement | Piece, witness: object) -> None:
-        """Keep a message as evidence, if somebody can show it and something in it is new."""
+        """Keep a message as evidence if it has a witness and new content."""
         if witness is None:
             return
         if isinstance(message, Piece):
@@ -207,7 +206,7 @@ class Instance:
     def evidence(
         self, sender: int, message: Statement | Piece
     ) -> tuple[Statement | Piece, object] | None:
-        """Return an earlier message of a robot that a new one contradicts, if it is kept."""
+        """Return a stored message from the same robot that the new one contradicts, if any."""
         heard = self._heard.get(sender)
         for earlier, witness in () if heard is None else heard.messages:
             if contradiction(earlier, message, sender, self._rules.pieces):
@@ -217,7 +216,7 @@ class Instance:
     def accuse(
         self, sender: int, message: Statement | Piece, witness: object
     ) -> Contradiction | None:
-        """Return the proof that a robot contradicts itself, once; None: it cannot be shown."""
+        """Return proof of a robot's contradiction once, or None if there is no proof."""
         if witness is None or self.accused >> sender & 1:
             return None
         first = self.evidence(sender, message)

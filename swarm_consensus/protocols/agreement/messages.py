@@ -1,12 +1,12 @@
 """
-What robots say to each other at this level.
+Messages of the agreement protocol.
 
-A *statement* says many things at once: a robot tells in one message all that it has to say about an
-instance since it last spoke. Everything in it stands in a *slot*, and an honest robot fills a slot
-once; two statements with different things in one slot prove a lie.
+A *statement* batches everything that a robot has to send about an instance since its last message.
+Each item occupies a *slot*, which an honest robot fills only once. Two statements with different
+contents in one slot prove that the sender is faulty.
 
-Robots are told by their place in the sorted list of all robots; sets of robots are bit masks, the
-first robot in the lowest bit of the first byte.
+Robots are identified by their index in the sorted list of all robots. Sets of robots are bit masks,
+with the first robot in the lowest bit of the first byte.
 """
 
 from __future__ import annotations
@@ -34,22 +34,22 @@ _VOTES = Bounds(length_max=8192)
 
 
 class Kind(IntEnum):
-    """What a robot says in a slot; the numbers are on the wire."""
+    """Type of a vote; the values are part of the wire format."""
 
-    SUPPORT = 1  # BVAL: this side has a supporter; both sides may be supported
-    AUX = 2  # the side this robot holds to in this round
-    CONF = 3  # the sides that it saw held to: 1 for {0}, 2 for {1}, 3 for both
-    SUPPORT_GRADE = 4  # as SUPPORT, of what the first half of the round gave; 2 for 'neither'
-    GRADE = 5  # as AUX, of the same
-    END = 6  # TERM: this side is decided here; stands in each round where it says nothing else
+    SUPPORT = 1  # BVAL: this value has a supporter; both values may be supported
+    AUX = 2  # the value that this robot votes for in this round
+    CONF = 3  # the AUX values seen: 1 for {0}, 2 for {1}, 3 for both
+    SUPPORT_GRADE = 4  # like SUPPORT, for the result of the round's first half; 2 means 'neither'
+    GRADE = 5  # like AUX, for the result of the round's first half
+    END = 6  # TERM: this value is decided; counts in every round without another vote
 
     @property
     def repeats(self) -> bool:
-        """Whether an honest robot may say it with several values in one round."""
+        """Whether an honest robot may send this kind with several values in one round."""
         return self in (Kind.SUPPORT, Kind.SUPPORT_GRADE)
 
 
-# (kind, round, value, mask of the proposers whose agreements it is about)
+# (kind, round, value, mask of the proposers whose agreements the vote applies to)
 Vote = tuple[
     Kind, Annotated[int, _ROUND], Annotated[int, Bounds(maximum=3)], Annotated[bytes, _MASK]
 ]
@@ -62,12 +62,12 @@ Share = tuple[Annotated[int, _INDEX], Annotated[int, _ROUND], Annotated[bytes, _
 @value
 class Piece:
     """
-    A piece of the value that a robot puts in.
+    A piece of a robot's input value.
 
-    :param proposer: whose value.
-    :param size: bytes of the whole value.
-    :param digests: BLAKE2b of every piece; () where there is only one.
-    :param index: which piece this is.
+    :param proposer: index of the robot that proposed the value.
+    :param size: size of the whole value in bytes.
+    :param digests: BLAKE2b digest of each piece; () if there is only one.
+    :param index: index of this piece.
     """
 
     subject: str
@@ -82,10 +82,10 @@ class Piece:
 @value
 class PiecesWanted:
     """
-    Asks robots that echoed a value for pieces of it.
+    Request for pieces of a value, sent to robots that echoed it.
 
     :param root: hash of the value.
-    :param indexes: which pieces; (): those that the one asked has.
+    :param indexes: indexes of the requested pieces; () for all that the receiver has.
     """
 
     subject: str
@@ -98,13 +98,13 @@ class PiecesWanted:
 @value
 class Statement:
     """
-    What a robot says about an instance: all since it last spoke, or all at all.
+    A robot's messages about an instance, either the new ones or all of them.
 
-    :param again: everything said so far, because something is missing here; whoever has more to say
-        about this instance says it again, too.
+    :param again: whether this is a full retransmission because the sender is missing something;
+        receivers then retransmit theirs too.
     :param echoes: values that this robot holds.
-    :param readies: values of which it knows that no other can be delivered.
-    :param settled: hash of the outcome, where the instance is over here; else empty.
+    :param readies: values for which the sender knows that no other can be delivered.
+    :param settled: hash of the outcome if the sender has settled the instance; otherwise empty.
     """
 
     subject: str
@@ -120,9 +120,9 @@ class Statement:
 @value
 class OutcomeWanted:
     """
-    Asks how a subject stands.
+    Request for a subject's latest outcome.
 
-    :param epoch: newest one settled at the robot that asks; who has settled no newer one is silent.
+    :param epoch: the requester's newest settled epoch; only robots with a newer one respond.
     """
 
     subject: str
@@ -136,10 +136,10 @@ Recent = tuple[int, Annotated[bytes, _DIGEST]]
 @value
 class OutcomeNotification:
     """
-    Says how a subject stands, to a robot that was away.
+    A subject's latest outcome, for a robot that was offline.
 
-    :param recent: (epoch, hash of its outcome) of the newest epochs settled here, oldest first.
-    :param outcome: of the newest.
+    :param recent: (epoch, outcome hash) of the sender's newest settled epochs, oldest first.
+    :param outcome: outcome of the newest epoch.
     """
 
     subject: str
@@ -150,25 +150,25 @@ class OutcomeNotification:
 @value
 class StandingsWanted:
     """
-    Asks for everything that is settled or under way, page by page; for a robot that was away.
+    Request from a returning robot for a page of settled and running subjects.
 
-    :param after: subjects behind this one, in their order.
+    :param after: the page starts after this subject in sort order.
     """
 
     after: str
 
 
-# (subject, newest epoch settled, newest epoch under way or settled)
+# (subject, newest settled epoch, newest running or settled epoch)
 Standing = tuple[str, int, int]
 
 
 @value
 class Standings:
     """
-    A page of what is settled or under way.
+    A page of settled and running subjects.
 
-    :param after: the one that was asked for.
-    :param more: there are more, behind the last of these.
+    :param after: the `after` value of the request.
+    :param more: whether more subjects follow this page.
     """
 
     after: str
@@ -176,7 +176,7 @@ class Standings:
     more: bool
 
 
-# What goes between robots within one instance; the rest is for those that were away.
+# Messages within one instance; the other types are for catching up.
 InstanceMessage = Piece | PiecesWanted | Statement
 
 Message = InstanceMessage | OutcomeWanted | OutcomeNotification | StandingsWanted | Standings

@@ -1,4 +1,4 @@
-"""The next batch of effects, while it is put together."""
+"""Builder for the next batch of effects."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ from swarm_consensus.protocols.agreement.messages import Message
 
 class Pending:
     """
-    What is to be done; each list becomes the field of Effects of the same name.
+    Pending effects; each list becomes the Effects field of the same name.
 
-    What is over need not leave the disk at once: it goes with the next thing that is kept, or with
-    a tick.
+    Deletions are not urgent, so they are deferred until the next write or tick.
     """
 
     __slots__ = (
@@ -38,31 +37,31 @@ class Pending:
         self.contradictions: list[Contradiction] = []
 
     def keep(self, kept: Kept) -> None:
-        """Have something kept, in the place of what was kept under its name."""
+        """Queue a record for storage, replacing any with the same key."""
         self._keep[kept.key] = kept
 
     def drop(self, key: str) -> None:
-        """Have nothing kept under a name, some time soon."""
+        """Queue the deferred deletion of a key."""
         self._keep.pop(key, None)
         self._drop[key] = None
 
     def tick(self) -> None:
-        """Let nothing wait any longer."""
+        """Release the deferred deletions."""
         self._drop_now = bool(self._drop)
 
     @property
     def idle(self) -> bool:
-        """Whether nothing waits for a tick."""
+        """Whether no deletions are waiting for a tick."""
         return not self._drop
 
     def post(self, to: tuple[str, ...], message: Message) -> None:
-        """Send a message; () is to all."""
+        """Queue a message; () sends it to all robots."""
         self._send.append(Send(to, message))
 
     def take(self) -> Effects | None:
-        """Return the batch and begin a new one; None: there is nothing in it."""
+        """Return the batch and start a new one, or return None if it is empty."""
         if self._keep or self._drop_now:
-            # Of one name, what stands in `_keep` is the newer one.
+            # For a key in both, the entry in `_keep` is newer.
             self._keep = {**self._drop, **self._keep}
             self._drop, self._drop_now = {}, False
         lists = self._send, self.opened, self.caught_up, self.decided, self.contradictions

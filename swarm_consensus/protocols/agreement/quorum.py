@@ -1,8 +1,8 @@
 """
-How many robots it takes, as pure arithmetic.
+Quorum arithmetic.
 
-With liars (Byzantine robots) any two quorums have to meet in a robot that does not lie, which asks
-for n >= 3f + 1. Where robots only crash, it is enough that any two majorities meet: n >= 2f + 1.
+With Byzantine robots, any two quorums must share an honest robot, which requires n >= 3f + 1. With
+crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
 """
 
 from __future__ import annotations
@@ -12,19 +12,19 @@ from swarm_consensus.protocols.values import value
 
 
 def faults_most(robots: int, lies: bool) -> int:
-    """Return how many faulty robots a swarm of that size can bear."""
+    """Return how many faulty robots a swarm of this size tolerates."""
     return (robots - 1) // (3 if lies else 2)
 
 
 @value
 class Thresholds:
     """
-    The numbers that every rule of the agreement counts to.
+    Vote thresholds used by the agreement rules.
 
     :param robots: n, size of the swarm.
-    :param faults: f, how many of them may be faulty at most.
+    :param faults: f, maximum number of faulty robots.
     :param lies: whether faulty robots may do anything (Byzantine), or only stop (crash).
-    :raises ConfigError: so many faulty robots could break the agreement, or hold it for ever.
+    :raises ConfigError: this many faulty robots could break the agreement or block it forever.
     """
 
     robots: int
@@ -51,30 +51,30 @@ class Thresholds:
 
     @property
     def heard(self) -> int:
-        """How many robots can be waited for: all but the faulty ones, n - f."""
+        """Number of robots that can safely be waited for: n - f."""
         return self.robots - self.faults
 
     @property
     def honest(self) -> int:
-        """How many must say a thing so that one of them, at least, does not lie."""
+        """Number of senders that includes at least one honest robot."""
         return self.faults + 1 if self.lies else 1
 
     @property
     def lasting(self) -> int:
-        """How many must hold a thing so that one of them, at least, stays: f + 1."""
+        """Number of holders that includes at least one surviving robot: f + 1."""
         return self.faults + 1
 
     @property
     def echo(self) -> int:
-        """How many echoes leave too few for another value; Bracha: more than (n + f) / 2."""
+        """Number of echoes that rules out another value (Bracha): more than (n + f) / 2."""
         return (self.robots + self.faults) // 2 + 1
 
     @property
     def majority(self) -> int:
-        """How many are more than half of all robots."""
+        """Size of a majority of all robots."""
         return self.robots // 2 + 1
 
     @property
     def honest_majority(self) -> int:
-        """How many must say a thing so that the honest ones among them are f + 1: 2f + 1."""
+        """Number of senders that includes f + 1 honest robots: 2f + 1."""
         return 2 * self.faults + 1

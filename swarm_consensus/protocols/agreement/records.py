@@ -1,18 +1,18 @@
 """
-What a robot said in agreements, as a storage keeps it: small rows, each under a key.
+Stored form of a robot's agreement messages: small rows, each with a key.
 
-A robot that forgets what it said may say something else after a reboot, which is a lie to those
-that heard both. So a record is durable before what it holds is sent, and a robot that lost its
-records stays silent wherever it may have spoken.
+A robot that forgets its messages may contradict them after a reboot and appear Byzantine. A record
+is therefore durable before its content is sent, and a robot that lost its records stays silent in
+all instances it may have taken part in.
 """
 
 from __future__ import annotations
 
 from swarm_consensus.protocols.values import value
 
-# The record of a storage that lost all others; `Recovered.records_lost` tells whether it is there.
-# It outlives reboots until it is removed like any other record, best in the same batch as what is
-# written in its stead. A robot that comes back on an empty disk may be given it, too.
+# Key of the marker for a storage that lost all other records; see `Recovered.records_lost`. It
+# survives reboots until it is removed, ideally in the same batch that writes its replacement. It
+# may also be set for a robot that restarts with an empty disk.
 RECORDS_LOST_KEY = 'records_lost'
 
 
@@ -21,8 +21,8 @@ class Record:
     """
     One row to write or to remove.
 
-    :param key: any text that UTF-8 can hold; a record takes the place of the one of the same key.
-    :param data: what to keep; None: remove the record of that key, if there is one.
+    :param key: any text encodable as UTF-8; replaces the record with the same key.
+    :param data: data to store; None removes the record with this key, if it exists.
     """
 
     key: str

@@ -1,12 +1,11 @@
 """
-What the agreements on one bit have in common: rounds, and how a robot takes part in them.
+Round logic shared by the binary agreements.
 
-**The end.** Who has decided says so (END, 'TERM' in HoneyBadgerBFT). That counts as its word in
-every round in which it says nothing else, and so many such words decide that one of them is honest.
-Others may still be in a round that was over here, and be short of one word in it. So two duties
-stay until all honest robots are sure to decide: whoever decided by the rule of a round goes on to
-support what an honest robot supports, and whoever decided because others had goes on through the
-rounds.
+**Termination.** A robot that has decided sends END ('TERM' in HoneyBadgerBFT). This counts as its
+vote in every round in which it sends no other, and enough ENDs to include an honest robot decide
+the value. Peers may still lack a vote in a round that has finished here, so two duties remain until
+all honest robots are sure to decide: a robot that decided by a round's rule keeps relaying honest
+support, and one that decided from ENDs keeps running rounds.
 """
 
 from __future__ import annotations
@@ -18,8 +17,8 @@ from swarm_consensus.protocols.agreement.messages import Kind
 from swarm_consensus.protocols.agreement.quorum import Thresholds
 from swarm_consensus.protocols.agreement.voice import Voice
 
-# A robot that is further behind than this hears the rest again when it has caught up. Bounds what
-# a liar can have us remember.
+# Votes more than this many rounds ahead are ignored and received again after catching up. This
+# bounds the memory that a Byzantine robot can consume.
 ROUNDS_AHEAD = 64
 
 _SUPPORTS = frozenset(kind for kind in Kind if kind.repeats)
@@ -29,16 +28,16 @@ RoundT = TypeVar('RoundT')
 
 class Rounds(ABC, Generic[RoundT]):
     """
-    One robot's part in one agreement.
+    One robot's state in one binary agreement.
 
-    :param me: place of this robot.
-    :param proposer: whose value it is about; names the agreement.
-    :param voice: says what is to be said; what it said before a reboot is taken up by `_recall`.
-    :param round_type: makes what is known of a round.
+    :param me: index of this robot.
+    :param proposer: index of the proposer whose value is voted on; identifies the agreement.
+    :param voice: sends this robot's votes; `_recall` restores those from before a reboot.
+    :param round_type: factory for the per-round state.
     :ivar decision: 0 or 1 once decided.
-    :ivar over: whether all honest robots are sure to decide, and nobody needs this one any more.
-    :ivar round: the round under way, from 0.
-    :ivar refused_shares: how many shares of robots were no shares of the coin.
+    :ivar over: whether all honest robots are sure to decide without further help from this one.
+    :ivar round: the current round, from 0.
+    :ivar refused_shares: number of invalid coin shares received.
     """
 
     def __init__(
@@ -51,7 +50,7 @@ class Rounds(ABC, Generic[RoundT]):
         self._round_type = round_type
         self._rounds: dict[int, RoundT] = {}
         self._ended = [0, 0]
-        # Whether the rule of a round has decided here: but for support, all is said.
+        # Whether a round's rule decided locally; only support is sent after that.
         self._through = False
         self.decision: int | None = None
         self.over = False
@@ -60,17 +59,17 @@ class Rounds(ABC, Generic[RoundT]):
         self.refused_shares = 0
 
     def _recall(self) -> None:
-        """Take up what was said before a reboot; the last step of making one."""
+        """Restore the votes from before a reboot; call this last in the constructor."""
         for kind, round_, value in tuple(self._voice.votes(self._proposer)):
             self._note(self._me, kind, round_, value)
             if kind is Kind.END:
                 self.decision = value
         self._advance()
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def propose(self, side: int) -> None:
-        """Give this robot's input; only the first one counts."""
+        """Set this robot's input; only the first call has an effect."""
         if self.proposed:
             return
         self.proposed = True
@@ -80,9 +79,9 @@ class Rounds(ABC, Generic[RoundT]):
 
     def receive(self, sender: int, kind: Kind, round_: int, value: int) -> bool:
         """
-        Take in what another robot said.
+        Process another robot's vote.
 
-        :returns: False where it contradicts what that robot said before.
+        :returns: False if the vote contradicts an earlier one from that robot.
         """
         if self.over or round_ > self.round + ROUNDS_AHEAD:
             return True
@@ -91,15 +90,15 @@ class Rounds(ABC, Generic[RoundT]):
         if kind is Kind.END or (round_ == self.round and not self._through):
             self._advance()
         elif kind in _SUPPORTS and round_ <= self.round:
-            # Somebody may still be in that round, and needs the support of all.
+            # A peer may still be in that round and need support from all robots.
             self._support_again(round_, kind)
         return True
 
     @abstractmethod
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
-        """Take in a share of a coin."""
+        """Process a coin share."""
 
-    # -- what was heard -------------------------------------------------------------------------
+    # -- received votes ----------------------------------------------------------------------------
 
     def _at(self, round_: int) -> RoundT:
         at = self._rounds.get(round_)
@@ -108,7 +107,7 @@ class Rounds(ABC, Generic[RoundT]):
         return at
 
     def _note(self, sender: int, kind: Kind, round_: int, value: int) -> bool:
-        """Note what a robot said; returns False where it said something else before."""
+        """Record a robot's vote; return False if it contradicts an earlier one."""
         bit = 1 << sender
         if kind is not Kind.END:
             return self._note_word(round_, kind, value, bit)
@@ -119,10 +118,10 @@ class Rounds(ABC, Generic[RoundT]):
 
     @abstractmethod
     def _note_word(self, round_: int, kind: Kind, value: int, bit: int) -> bool:
-        """Note a word in a round; returns False where that robot said something else before."""
+        """Record a vote in a round; return False if it contradicts an earlier one."""
 
     def _say(self, kind: Kind, round_: int, value: int) -> int:
-        """Say something, or what stands in its slot already; returns what was said."""
+        """Cast a vote unless its slot is already filled; return the slot's value."""
         said = self._voice.vote(kind, self._proposer, round_, value)
         self._note(self._me, kind, round_, said)
         return said
@@ -131,20 +130,20 @@ class Rounds(ABC, Generic[RoundT]):
 
     @abstractmethod
     def _begin(self, side: int) -> None:
-        """Enter a round with a side."""
+        """Start a round with the given value."""
 
     @abstractmethod
     def _support_again(self, round_: int, kind: Kind) -> None:
-        """Support, in a round that has been entered, what an honest robot supports."""
+        """Relay honest support in a round that has already started."""
 
     @abstractmethod
     def _advance(self) -> None:
-        """Go as far as what was heard allows."""
+        """Advance as far as the received votes allow."""
 
     def _hear_the_end(self) -> None:
-        """Decide what an honest robot has decided; it is over once all are sure to hear of it."""
+        """Adopt an honest robot's decision, and finish once all are sure to receive it."""
         honest = self._thresholds.honest
-        # Where nobody lies, whoever says END says it to all, and one is enough for each of them.
+        # Without Byzantine faults, END is sent to all robots and one is enough for each.
         sure = self._thresholds.honest_majority if self._thresholds.lies else honest
         for side in (0, 1):
             ended = self._ended[side].bit_count()
@@ -162,5 +161,5 @@ class Rounds(ABC, Generic[RoundT]):
         self._hear_the_end()
 
     def _end(self, side: int) -> None:
-        """Decide, and say so."""
+        """Record the decision and send END."""
         self.decision = self._say(Kind.END, 0, side)

@@ -1,10 +1,10 @@
 """
-Instances that are settled at one robot and that others may still need.
+Locally settled instances that peers may still need.
 
-Such an instance is forgotten, and its rows with it, when n - f robots are known to have settled it,
-since whoever is behind then gets f + 1 equal outcomes (catch_up.py), or when its subject has gone
-on by a whole window, which takes n - f robots that have settled it. Until then this robot takes
-part, and says a few times what it said, for those that may have missed it.
+An instance and its rows are removed once n - f robots are known to have settled it, since a lagging
+robot then gets f + 1 equal outcomes (catch_up.py). They are also removed once the subject has
+advanced by a whole window, which implies the same. Until then this robot keeps participating and
+retransmits its statements a few times.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ from swarm_consensus.protocols.agreement.instance import Instance
 from swarm_consensus.protocols.agreement.pending import Pending
 from swarm_consensus.protocols.agreement.subject import Subject, Subjects
 
-# Times that a settled instance is said again for robots that have not said that they settled it.
+# Maximum number of retransmissions of a settled instance for robots that have not confirmed it.
 SETTLED_REPETITIONS_MAX = 8
 
 
 class Settled:
     """
-    The settled instances of one robot; at most `kept_max`, of which the oldest goes first.
+    One robot's settled instances; beyond `kept_max`, the oldest is evicted.
 
-    :param me: place of this robot.
-    :param subjects: how each stands here.
+    :param me: index of this robot.
+    :param subjects: local state of each subject.
     """
 
     def __init__(
@@ -47,13 +47,13 @@ class Settled:
 
     @property
     def idle(self) -> bool:
-        """Whether nothing is due by time alone."""
+        """Whether no retransmissions remain."""
         return all(
             instance.repetitions >= SETTLED_REPETITIONS_MAX for instance in self._instances.values()
         )
 
     def add(self, record: Subject, instance: Instance) -> None:
-        """Take in an instance of a subject, of an epoch that is settled."""
+        """Add an instance whose epoch is settled."""
         self._instances[record.name, instance.epoch] = instance
         instance.passed |= 1 << self._me
         instance.repetitions = 0
@@ -65,13 +65,13 @@ class Settled:
             self._forget(self._subjects[name], epoch)
 
     def heed(self, record: Subject, instance: Instance) -> None:
-        """Forget an instance, if it is settled and nobody needs it any more."""
+        """Remove an instance if it is settled and no longer needed."""
         if instance.epoch > record.settled:
             return
         if instance.epoch <= record.settled - self._config.window:
             self._forget(record, instance.epoch)
         elif instance.subset.voice.settled_untold:
-            # It goes out with the next tick.
+            # Keep the instance until the next tick announces its completion.
             return
         elif instance.passed.bit_count() >= self._config.thresholds.heard:
             self._forget(record, instance.epoch)
@@ -85,7 +85,7 @@ class Settled:
                 self._pending.drop(input_key(record.name, epoch, proposer))
 
     def tick(self, now: int) -> None:
-        """Say what is new, and again what was said."""
+        """Send new statements and retransmit old ones."""
         for where, instance in tuple(self._instances.items()):
             instance.flush(self._pending, now, end=True)
             self.heed(self._subjects[where[0]], instance)

@@ -1,7 +1,7 @@
 """
-Whether two messages of one robot contradict each other: the judge of an accusation.
+Detection of contradictions between two messages from one robot.
 
-It looks at nothing but the two messages, so whoever holds both, signed, can judge alike.
+The check uses only the two messages, so any robot with signed copies can verify an accusation.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ Slot = tuple[object, ...]
 
 
 def slots(statement: Statement) -> Iterator[tuple[Slot, object]]:
-    """Give every slot that a statement fills, and with what."""
+    """Yield each slot that a statement fills, with its content."""
     for proposer, root in statement.echoes:
         yield ('echo', proposer), root
     for proposer, root in statement.readies:
         yield ('ready', proposer), root
     for kind, round_, value, mask in statement.votes:
         if not kind.repeats:
-            # The end is said once for all rounds.
+            # END is sent once for all rounds.
             at = 0 if kind is Kind.END else round_
             for proposer in members(mask):
                 yield (kind, proposer, at), value
@@ -37,9 +37,9 @@ def contradiction(
     first: Statement | Piece, second: Statement | Piece, sender: int, rules: PieceRules
 ) -> str:
     """
-    Return in what two messages of a robot contradict each other; '' where they do not.
+    Describe how two messages of a robot contradict each other; '' if they do not.
 
-    :param sender: place of the robot that said both.
+    :param sender: index of the robot that sent both.
     """
     if (first.subject, first.epoch) != (second.subject, second.epoch):
         return ''

@@ -1,4 +1,4 @@
-"""How the subjects stand at one robot: what is settled, and what is under way."""
+"""Local state of the subjects: settled epochs and running instances."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from swarm_consensus.protocols.agreement.messages import RECENT_MAX
 
 def standing_hash(subject: str, epoch: int) -> int:
     """
-    Return a hash of how one subject stands, below 2^63; 0 where no epoch of it is settled.
+    Return a hash of a subject's state, below 2^63; 0 if no epoch is settled.
 
-    Those of many subjects are joined by exclusive or, so one can be changed without the others.
+    The hashes of all subjects are combined with XOR, so each can be updated independently.
     """
     if not epoch:
         return 0
@@ -25,14 +25,13 @@ def standing_hash(subject: str, epoch: int) -> int:
 
 class Subject:
     """
-    One subject.
+    Local state of one subject.
 
-    :ivar settled: newest epoch with an outcome; 0: none.
-    :ivar outcome: of that epoch.
-    :ivar recent: (epoch, hash of the outcome) of it and of some before it, oldest first.
-    :ivar live: instances under way, and settled ones that others may still need.
-    :ivar missed: settled ones in which this robot has never said anything, and that others may
-        still need.
+    :ivar settled: newest epoch with an outcome; 0 if there is none.
+    :ivar outcome: outcome of the newest settled epoch.
+    :ivar recent: (epoch, outcome hash) of the newest settled epochs, oldest first.
+    :ivar live: running instances, and settled ones that peers may still need.
+    :ivar missed: settled epochs in which this robot sent nothing and that peers may still need.
     """
 
     __slots__ = ('live', 'missed', 'name', 'outcome', 'recent', 'settled')
@@ -46,7 +45,7 @@ class Subject:
         self.missed: tuple[int, ...] = ()
 
     def settle(self, epoch: int, outcome: bytes, recent: tuple[tuple[int, bytes], ...]) -> None:
-        """Note the outcome of a newer epoch."""
+        """Record the outcome of a newer epoch."""
         self.settled = epoch
         self.outcome = outcome
         self.recent = recent[-RECENT_MAX:]
@@ -56,20 +55,20 @@ class Subject:
         return dict(self.recent).get(epoch)
 
     def kept(self) -> SubjectKept:
-        """Return how it stands, as it is to be on disk."""
+        """Return the subject's state in its stored form."""
         return SubjectKept(self.name, self.settled, self.outcome, self.recent, self.missed)
 
     @property
     def newest(self) -> int:
-        """Return the newest epoch settled or under way."""
+        """Return the newest settled or running epoch."""
         return max(self.settled, *self.live) if self.live else self.settled
 
 
 class Subjects:
     """
-    All subjects of which something is settled or under way at a robot.
+    All subjects with a settled or running epoch at this robot.
 
-    :param most: so many are remembered.
+    :param most: maximum number of subjects.
     """
 
     def __init__(self, most: int) -> None:
@@ -91,16 +90,16 @@ class Subjects:
         return self._by_name.get(name)
 
     def settled(self, name: str) -> int:
-        """Return the newest settled epoch of a subject; 0: none."""
+        """Return a subject's newest settled epoch, or 0 if there is none."""
         record = self._by_name.get(name)
         return 0 if record is None else record.settled
 
     def room(self, name: str) -> bool:
-        """Return whether a subject is known, or one more may be."""
+        """Return whether a subject is known or can still be added."""
         return name in self._by_name or len(self._names) < self._most
 
     def open(self, name: str) -> Subject:
-        """Return a subject, from now on a known one."""
+        """Return a subject, creating it if necessary."""
         record = self._by_name.get(name)
         if record is None:
             record = self._by_name[name] = Subject(name)
@@ -108,7 +107,7 @@ class Subjects:
         return record
 
     def page(self, after: str, count: int) -> tuple[list[Subject], bool]:
-        """Return the subjects behind a name in their order, and whether there are more."""
+        """Return a sorted page of the subjects after a name, and whether more follow."""
         at = bisect_right(self._names, after)
         names = self._names[at : at + count]
         return [self._by_name[name] for name in names], at + count < len(self._names)

@@ -1,11 +1,10 @@
 """
-Common subset: all honest robots end with the same vector of at least n - f of the robots' inputs.
+Common subset: all honest robots agree on a vector of at least n - f inputs.
 
-After Ben-Or, Kelmer, Rabin (PODC 1994), as in HoneyBadgerBFT (CCS 2016), figure 4: every robot
-broadcasts its input; a binary agreement for each robot settles whether its input is in. Whoever has
-an input delivered votes for it, and once n - f are in, votes against the rest. So no input of a
-liar that reached only some is in for some and out for others, and none is waited for that may
-never come.
+Based on Ben-Or, Kelmer, Rabin (PODC 1994), as in HoneyBadgerBFT (CCS 2016), figure 4. Every robot
+broadcasts its input, and one binary agreement per robot decides whether to include it. A robot
+votes for each delivered input and, once n - f are included, against the rest. A partially delivered
+input is thus included everywhere or nowhere, and no robot waits for an input that may never arrive.
 """
 
 from __future__ import annotations
@@ -27,11 +26,11 @@ from swarm_consensus.protocols.values import value
 @value
 class SubsetRules:
     """
-    What all instances of a robot have in common.
+    Settings shared by all of a robot's instances.
 
     :param robots: all robots, sorted.
-    :param me: place of this one among them.
-    :param coin: thrown together; None: every robot throws its own.
+    :param me: index of this robot in `robots`.
+    :param coin: the common coin; None if each robot uses a local coin.
     """
 
     robots: tuple[str, ...]
@@ -42,19 +41,20 @@ class SubsetRules:
 
 
 Binary = BinaryAgreement | GradedAgreement
-# Makes the agreement about a proposer.
+# Factory for the binary agreement on a proposer.
 MakeBinary = Callable[[int, Voice], Binary]
 
 
 class CommonSubset:
     """
-    One robot's part in one instance.
+    One robot's state in one common subset instance.
 
-    :param random: local coins.
-    :param said: what this robot said in this instance before a reboot.
-    :param held: values that it held then, by proposer.
-    :param make: test seam: makes the binary agreements.
-    :ivar vector: for each robot its input, or None where it is not in; None until all is settled.
+    :param random: source of the local coins.
+    :param said: this robot's statements in this instance before a reboot.
+    :param held: values held before the reboot, by proposer.
+    :param make: factory for the binary agreements, for tests.
+    :ivar vector: each robot's input, or None for an excluded one; None until the instance is
+        settled.
     """
 
     def __init__(
@@ -93,14 +93,14 @@ class CommonSubset:
         coin = _Coins(rules.coin, rules.robots, self._subject, self._epoch, proposer)
         return BinaryAgreement(rules.thresholds, rules.me, proposer, voice, coin)
 
-    # -- in -------------------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def propose(self, value: bytes) -> tuple[Piece, ...]:
         """
-        Put this robot's input in.
+        Submit this robot's input.
 
-        :returns: what to send to all the others.
-        :raises InvariantError: it has an input already, or the value is too long.
+        :returns: the pieces to send to all peers.
+        :raises InvariantError: an input was already submitted, or the value is too long.
         """
         me = self._rules.me
         if self.proposed:
@@ -115,7 +115,7 @@ class CommonSubset:
         return pieces
 
     def receive_piece(self, sender: int, piece: Piece) -> bool:
-        """Take in a piece; returns False where the sender contradicts itself."""
+        """Process a piece; return False if the sender contradicts itself."""
         if self.vector is not None or piece.proposer >= len(self._broadcasts):
             return True
         if sender == self._rules.me and piece.proposer == sender and not self.proposed:
@@ -125,7 +125,7 @@ class CommonSubset:
         return consistent
 
     def receive(self, sender: int, statement: Statement) -> bool:
-        """Take in what another robot said; returns False where it contradicts itself."""
+        """Process a peer's statement; return False if the peer contradicts itself."""
         consistent = True
         robots = len(self._broadcasts)
         for proposer, root in statement.echoes:
@@ -134,7 +134,7 @@ class CommonSubset:
         for proposer, root in statement.readies:
             if proposer < robots:
                 consistent &= self._broadcasts[proposer].receive_ready(sender, root)
-        # Also once all is settled here: others may need support, see binary.py.
+        # Process votes even after settling, because peers may need support (binary.py).
         for kind, round_, side, mask in statement.votes:
             for proposer in members(mask):
                 if proposer < robots:
@@ -145,16 +145,16 @@ class CommonSubset:
         self._turn()
         return consistent
 
-    # -- what is there and what is missing --------------------------------------------------------
+    # -- state -------------------------------------------------------------------------------------
 
     @property
     def over(self) -> bool:
-        """Whether all honest robots are sure to settle the same, without another vote from here."""
+        """Whether all honest robots are sure to settle without further votes from this one."""
         return self.vector is not None and all(binary.over for binary in self._binaries)
 
     @property
     def speakers(self) -> int:
-        """How many robots have put an input in, as far as is known here."""
+        """Number of robots known to have submitted an input."""
         return sum(broadcast.begun for broadcast in self._broadcasts)
 
     @property
@@ -169,11 +169,11 @@ class CommonSubset:
 
     @property
     def refused_shares(self) -> int:
-        """Return how many shares were no shares of the coin."""
+        """Return the number of invalid coin shares."""
         return sum(binary.refused_shares for binary in self._binaries)
 
     def held(self, proposer: int) -> bytes | None:
-        """Return the value that was echoed for a proposer: to be kept before the echo leaves."""
+        """Return the value echoed for a proposer; persist it before sending the echo."""
         return self._broadcasts[proposer].held
 
     def holders_of_mine(self) -> int:
@@ -191,7 +191,7 @@ class CommonSubset:
         return found
 
     def pieces(self, proposer: int, root: bytes, indexes: tuple[int, ...]) -> tuple[Piece, ...]:
-        """Return pieces of a value as far as they are here; all where `indexes` is ()."""
+        """Return the available pieces of a value; all of them if `indexes` is ()."""
         if proposer >= len(self._broadcasts):
             return ()
         return self._broadcasts[proposer].pieces(self._subject, self._epoch, root, indexes)
@@ -229,7 +229,7 @@ class CommonSubset:
 
 
 class _Coins:
-    """The coins of one agreement, under their names."""
+    """Adapter that names the common coins of one agreement."""
 
     __slots__ = ('_coin', '_names', '_robots', 'threshold')
 

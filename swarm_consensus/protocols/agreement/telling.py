@@ -1,8 +1,8 @@
 """
-What a robot tells others that are behind, and how much of it.
+Rate-limited responses to lagging robots.
 
-Whoever asks gets an answer, also a liar; so each robot is answered up to a number of bytes a tick,
-and about one subject only once in a while. What is left out is asked for again.
+Every requester gets a response, even a Byzantine one, so responses are limited per robot in bytes
+per tick and in frequency per subject. A robot requests omitted data again.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from swarm_consensus.protocols.agreement.messages import (
 from swarm_consensus.protocols.agreement.pending import Pending
 from swarm_consensus.protocols.agreement.subject import Subject, Subjects
 
-# A robot is told more only while it was told less than this in a tick.
+# Responses to a robot stop once this many bytes were sent to it in a tick.
 BYTES_A_TICK = 65_536
-# What anything costs beside its data.
+# Bytes charged per message in addition to its data.
 OVERHEAD_BYTES = 64
-# Subjects of which is known when a robot was told of them.
+# Maximum number of subjects per robot with a recorded response time.
 TOLD_MAX = 1024
 
 Post = Callable[[tuple[str, ...], Message], None]
@@ -37,11 +37,12 @@ Post = Callable[[tuple[str, ...], Message], None]
 
 class Telling:
     """
-    The answers of one robot.
+    One robot's responses to lagging peers.
 
-    :param subjects: how each stands here.
-    :param resend_ticks: nobody needs an answer again before half of that.
-    :param post: sends a message.
+    :param subjects: local state of each subject.
+    :param resend_ticks: retransmission interval; a response is repeated after half of it at the
+        earliest.
+    :param post: callback that sends a message.
     """
 
     def __init__(
@@ -56,7 +57,7 @@ class Telling:
         self._paged: set[int] = set()
 
     def tick(self) -> None:
-        """Let a tick pass."""
+        """Reset the per-tick limits."""
         self._spent.clear()
         self._paged.clear()
 
@@ -74,7 +75,7 @@ class Telling:
             self._post((self._robots[place],), piece)
 
     def standings(self, place: int, wanted: StandingsWanted) -> None:
-        """Tell a robot how the subjects stand, from one of them on; one page a tick."""
+        """Send a robot the requested page of standings, at most one per tick."""
         if place in self._paged:
             return
         self._paged.add(place)
@@ -83,7 +84,7 @@ class Telling:
         self._post((self._robots[place],), Standings(wanted.after, standings, more))
 
     def outcome(self, place: int, record: Subject, now: int) -> None:
-        """Tell a robot that is behind in a subject how it stands here."""
+        """Send a subject's latest outcome to a lagging robot."""
         told = self._told.setdefault(place, {})
         if not record.settled or now < told.get(record.name, 0):
             return
@@ -96,10 +97,10 @@ class Telling:
         self._post((self._robots[place],), message)
 
     def over(self, place: int, record: Subject, message: Statement, now: int) -> None:
-        """Answer a robot that says again what nobody needs here any more."""
+        """Respond to a retransmission for an instance that was already removed."""
         outcome = record.digest(message.epoch)
         if message.settled and outcome is not None:
-            # It has the outcome and waits for our word that we have it, too.
+            # The peer has the outcome and is waiting for our confirmation.
             end = Statement(record.name, message.epoch, False, settled=outcome)
             self._post((self._robots[place],), end)
         else:
@@ -114,9 +115,9 @@ class Telling:
         pending: Pending,
         now: int,
     ) -> None:
-        """Say everything to a robot that lacks something."""
+        """Send all of this robot's statements to a robot that is missing some."""
         if instance.may_answer(place, now):
-            # What is new goes to all first, after it is on disk; this then repeats nothing unkept.
+            # Persist and broadcast new statements first, so that only durable ones are repeated.
             instance.flush(pending, now)
             to = () if instance.budgeted else (self._robots[place],)
             self._post(to, instance.subset.voice.everything(False))
@@ -128,7 +129,7 @@ class Telling:
             self.outcome(place, record, now)
 
     def pieces_wanted(self, place: int, wanted: PiecesWanted, now: int) -> None:
-        """Send the pieces that a robot asks for, or the outcome where they are gone."""
+        """Send the requested pieces, or the outcome if they were already removed."""
         record = self._subjects.get(wanted.subject)
         instance = None if record is None else record.live.get(wanted.epoch)
         if instance is None:
@@ -138,7 +139,7 @@ class Telling:
         self.pieces(place, instance.subset.pieces(wanted.proposer, wanted.root, wanted.indexes))
 
     def outcome_wanted(self, place: int, wanted: OutcomeWanted, now: int) -> None:
-        """Tell a robot the outcome that it asks for, if there is a newer one than it has."""
+        """Send the requested outcome if it is newer than the requester's."""
         record = self._subjects.get(wanted.subject)
         if record is not None and record.settled > wanted.epoch:
             self.outcome(place, record, now)

@@ -1,7 +1,7 @@
 """
-Instances that are under way at one robot: how one begins, and how many there may be.
+Creation and limits of one robot's running instances.
 
-What has ended goes on in settled.py.
+Finished instances move to settled.py.
 """
 
 from __future__ import annotations
@@ -14,16 +14,16 @@ from swarm_consensus.protocols.agreement.messages import Statement
 from swarm_consensus.protocols.agreement.subject import Subject, Subjects
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 
-# Instances that one robot may open alone, at least.
+# Minimum quota of instances that one robot may open on its own.
 OPENED_ALONE_MIN = 8
 
 
 class UnderWay(dict[tuple[str, int], Instance]):
     """
-    The instances under way, by subject and epoch.
+    The running instances, by subject and epoch.
 
-    :param subjects: how each stands here.
-    :param random: this robot's own chance.
+    :param subjects: local state of each subject.
+    :param random: this robot's random number generator.
     """
 
     def __init__(
@@ -36,13 +36,13 @@ class UnderWay(dict[tuple[str, int], Instance]):
         self._random = random
 
     def is_full(self, subject: str, more: int = 1) -> bool:
-        """Return whether there is no room for more instances of a subject."""
+        """Return whether more instances of a subject would exceed the limits."""
         if not self._subjects.room(subject):
             return True
         return len(self) + more > self._config.instances_max
 
     def alone(self, place: int) -> bool:
-        """Return whether a robot has opened as many instances as it may without the others."""
+        """Return whether a robot has used its quota of instances that no peer has joined."""
         share = max(OPENED_ALONE_MIN, self._config.instances_max // len(self._config.robots))
         alone = sum(
             instance.opener == place and instance.subset.speakers <= 1 for instance in self.values()
@@ -50,7 +50,7 @@ class UnderWay(dict[tuple[str, int], Instance]):
         return alone >= share
 
     def open(self, record: Subject, epoch: int, opener: int, now: int) -> Instance:
-        """Begin an instance that is under way from now on."""
+        """Create an instance and register it as running."""
         instance = self.make(record, epoch, opener, now)
         self[record.name, epoch] = instance
         return instance
@@ -65,10 +65,10 @@ class UnderWay(dict[tuple[str, int], Instance]):
         held: dict[int, bytes] | None = None,
     ) -> Instance:
         """
-        Return a new instance of a subject, which may be settled.
+        Create an instance of a subject, possibly for a settled epoch.
 
-        :param said: what this robot said in it before it was rebooted.
-        :param held: inputs that it held then, by the place of the proposer.
+        :param said: this robot's statements in the instance before a reboot.
+        :param held: inputs held before the reboot, by proposer index.
         """
         random = Random(self._random.getrandbits(64))
         subset = CommonSubset(self._rules, record.name, epoch, random, said, held)

@@ -1,14 +1,14 @@
 """
-What one robot says in one instance: each slot once, whatever happens.
+One robot's outgoing statements in one instance; each slot is filled only once.
 
-Everything that the rules want said passes here. Where a slot is filled already, by this boot or by
-one before it, what stands there is said and not the new thing: a robot that reboots in the middle
-goes through its rounds again, but never contradicts itself.
+All protocol output passes through here. If a slot was already filled, in this boot or an earlier
+one, its existing content is used instead of the new one. A robot that reboots midway thus repeats
+its rounds without contradicting itself.
 
-**What binds.** An echo, what a robot holds to (AUX, GRADE) and what it saw (CONF) depend on which
-messages came first, so they have to be on disk before they leave. The rest need not: a robot may
-support both sides; it is ready for the one value only that enough echoes leave room for; it ends
-with the side that all end with; and its share of a coin is always the same.
+**Binding statements.** Echoes and AUX, GRADE and CONF votes depend on message order, so they must
+be on disk before they are sent. The rest need not be: a robot may support both values, only one
+value can get enough echoes to be ready, END has the same value everywhere, and coin shares are
+deterministic.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarm_consensus.protocols.agreement.messages import Kind, Link, Share, Stat
 
 _REPEATING = frozenset(kind for kind in Kind if kind.repeats)
 _BINDING = frozenset({Kind.AUX, Kind.CONF, Kind.GRADE})
-# Stands where the value is part of the slot itself.
+# Placeholder for slots whose key does not include the value.
 _ANY = -1
 
 # (kind, proposer, round, value or _ANY) and the value
@@ -30,11 +30,11 @@ class Voice:
     """
     The slots of one robot in one instance.
 
-    :param robots: how many the swarm has.
-    :param said: what was said before the last reboot.
-    :ivar ripe: something new has been said of every robot's input: more of the same will not come,
-        so there is nothing to wait for.
-    :ivar binds: something of what is new binds this robot.
+    :param robots: number of robots in the swarm.
+    :param said: statements from before the last reboot.
+    :ivar ripe: whether the new statements complete a step for every robot's input, so that waiting
+        to batch more is pointless.
+    :ivar binds: whether any new statement is binding.
     """
 
     def __init__(
@@ -71,10 +71,10 @@ class Voice:
         self._settled = said.settled
         self._settled_told = bool(said.settled)
 
-    # -- to say ---------------------------------------------------------------------------------
+    # -- sending -----------------------------------------------------------------------------------
 
     def echo(self, proposer: int, root: bytes) -> bytes:
-        """Say that this robot holds a value; returns the hash that it says, now or before."""
+        """Echo a value; return the echoed hash, which may be from an earlier call."""
         said = self._echoes.get(proposer)
         if said is None:
             said = self._echoes[proposer] = root
@@ -84,7 +84,7 @@ class Voice:
         return said
 
     def ready(self, proposer: int, root: bytes) -> bytes:
-        """Say that no other value can be delivered; returns the hash that it says."""
+        """Declare that no other value can be delivered; return the hash in the slot."""
         said = self._readies.get(proposer)
         if said is None:
             said = self._readies[proposer] = root
@@ -93,7 +93,7 @@ class Voice:
         return said
 
     def vote(self, kind: Kind, proposer: int, round_: int, value: int) -> int:
-        """Vote in the agreement on a proposer; returns the value that is said in that slot."""
+        """Vote in the agreement on a proposer; return the value in that slot."""
         slot = (kind, proposer, round_, value if kind in _REPEATING else _ANY)
         said = self._votes.get(slot)
         if said is not None:
@@ -107,51 +107,51 @@ class Voice:
         return value
 
     def share(self, proposer: int, round_: int, share: bytes) -> None:
-        """Give the share of a coin."""
+        """Send this robot's share of a coin."""
         if (proposer, round_) not in self._shares:
             self._shares[proposer, round_] = share
             self._new_shares.append((proposer, round_, share))
 
     def settle(self, digest: bytes) -> None:
-        """Say that the instance is over here, and with which outcome."""
+        """Record that the instance is settled locally with this outcome."""
         if not self._settled:
             self._settled = digest
 
-    # -- what was said --------------------------------------------------------------------------
+    # -- sent statements ---------------------------------------------------------------------------
 
     def echoed(self, proposer: int) -> bytes | None:
         """Return the hash that was echoed for a proposer."""
         return self._echoes.get(proposer)
 
     def was_ready(self, proposer: int) -> bytes | None:
-        """Return the hash that was called ready for a proposer."""
+        """Return the hash that was declared ready for a proposer."""
         return self._readies.get(proposer)
 
     def voted(self, kind: Kind, proposer: int, round_: int, value: int = _ANY) -> bool:
-        """Return whether a slot is filled; `value` belongs to the slot where a kind repeats."""
+        """Return whether a slot is filled; `value` is part of the slot for repeating kinds."""
         return (kind, proposer, round_, value if kind in _REPEATING else _ANY) in self._votes
 
     def votes(self, proposer: int) -> Iterator[tuple[Kind, int, int]]:
-        """Give (kind, round, value) of everything voted in the agreement on a proposer."""
+        """Yield (kind, round, value) for each vote in the agreement on a proposer."""
         for (kind, about, round_, _), value in self._votes.items():
             if about == proposer:
                 yield kind, round_, value
 
     @property
     def silent(self) -> bool:
-        """Whether there is nothing new to say, but possibly that the instance is over."""
+        """Whether there is nothing new to send, except possibly the completion."""
         return not (self._new_echoes or self._new_readies or self._new_votes or self._new_shares)
 
     @property
     def settled_untold(self) -> bool:
-        """Whether the end of the instance has not been told yet."""
+        """Whether the instance's completion has yet to be announced."""
         return bool(self._settled) and not self._settled_told
 
     def take_new(self, end: bool = True) -> Statement:
         """
-        Return a statement of all that is new, which counts as told from now.
+        Return a statement with all new items and mark them as sent.
 
-        :param end: also that the instance is over, where it is.
+        :param end: whether to also announce completion if the instance is settled.
         """
         settled = b'' if self._settled_told or not end else self._settled
         statement = Statement(
@@ -173,9 +173,9 @@ class Voice:
 
     def everything(self, again: bool) -> Statement:
         """
-        Return a statement of all that was ever said in this instance.
+        Return a statement with everything sent in this instance so far.
 
-        :param again: whether the others are asked to do the same.
+        :param again: whether to ask the peers to retransmit theirs too.
         """
         return Statement(
             self._subject,
@@ -206,7 +206,7 @@ def members(mask: bytes) -> list[int]:
 
 
 def mask_of(robots: Iterable[int]) -> bytes:
-    """Return the bit mask of robots, as short as it can be."""
+    """Return the shortest bit mask for a set of robots."""
     bits = 0
     for robot in robots:
         bits |= 1 << robot
@@ -214,7 +214,7 @@ def mask_of(robots: Iterable[int]) -> bytes:
 
 
 def _grouped(votes: Iterable[tuple[Kind, int, int, int]]) -> tuple[Vote, ...]:
-    """Put votes that differ in nothing but the proposer into one, in the order of their rounds."""
+    """Merge votes that differ only in the proposer, in round order."""
     groups: dict[tuple[Kind, int, int], int] = {}
     for kind, proposer, round_, value in votes:
         key = (kind, round_, value)

@@ -1,10 +1,10 @@
 """
-Who does what: robots that bid for tasks until no two of them hold the same one, without a server.
+Decentralized task allocation: robots bid for tasks until there are no conflicts.
 
-`bidder.py` is one robot in the consensus-based bundle algorithm; `scoring.py`, `field.py` and
-`bundle.py` are what it computes with, `board.py` and `messages.py` what it knows and says,
-`terms.py` tells whether robots bid by the same settings. `greedy.py` has the alternatives that
-need to know all robots.
+`bidder.py` implements one robot of the consensus-based bundle algorithm, using `scoring.py`,
+`field.py` and `bundle.py`. `board.py` holds the known bids, `messages.py` the messages, and
+`terms.py` checks that robots use the same settings. `greedy.py` has the alternatives that need to
+know all robots.
 """
 
 from swarm_consensus.protocols.allocation.bidder import Bidder

@@ -1,19 +1,19 @@
 """
 One robot in the consensus-based bundle algorithm (Choi, Brunet, How 2009), without rounds.
 
-Whenever something has changed it gives up what it has lost, with all that it took after it, takes
-what it can have (algorithms 2 and 3 of the paper), and states its bundle anew. There is no phase
-that waits for another robot, as in the asynchronous form of the algorithm (Johnson, Ponda, Choi,
-How 2011): messages may be lost, doubled and overtaken, and the graph may change.
+After every change, the robot releases the tasks it lost and all it added after them, adds the tasks
+it can win (algorithms 2 and 3 of the paper), and republishes its bundle. As in the asynchronous
+variant (Johnson, Ponda, Choi, How 2011), no phase waits for another robot: messages may be lost,
+duplicated or reordered, and the network graph may change.
 
-The decisions of the paper's table I come out of what `Board` knows, and are sharper in one place:
-where the table *resets*, because two robots cannot tell what became of a bid of a third one, here
-the number of its statement tells. Its tests go through the table by rows.
+The decision rules of the paper's table I follow from the state of `Board`, with one refinement:
+where the table *resets* because two robots cannot determine the state of a third robot's bid, the
+statement's version resolves it. The tests cover the table row by row.
 
-Why it ends, and with the result of the sequential greedy algorithm: bids within a bundle never
-rise (bundle.py). So the highest bid that any robot can make for any open task is made by its
-robot whatever else is known, and never given up; as soon as all have heard of it they leave that
-task alone, and the same holds for the next highest.
+The algorithm terminates with the sequential greedy result because bids within a bundle never
+increase (bundle.py). The highest possible bid for any open task is therefore always made and never
+withdrawn. Once all robots have received it they leave that task alone, and the same then holds for
+the next highest.
 """
 
 from __future__ import annotations
@@ -48,23 +48,23 @@ from swarm_consensus.protocols.allocation.scoring import Scoring
 from swarm_consensus.protocols.allocation.terms import Difference, TermsBook
 from swarm_consensus.protocols.allocation.values import Task, Worker
 
-# Robots of which statements are kept; those of others are not taken in.
+# Maximum number of robots whose statements are stored; further ones are rejected.
 ROBOTS_MAX = 1024
-# Kinds of tasks of which a bid that was bent back is kept as an example.
+# Maximum number of task kinds for which an example of a clamped bid is kept.
 KINDS_MAX = 16
 
 
 class Bidder:
     """
-    One robot.
+    One robot's bidding state machine.
 
-    :param worker: the robot as it is now; None: it takes no tasks, and passes bids on.
-    :param random: for delays.
-    :ivar bundle: what it bids for.
-    :ivar board: what it knows of all bids.
-    :ivar bent: how often a bid of it was bent back.
-    :ivar bends: the first such bid for each kind of task, by the capabilities that it needs.
-    :ivar refused: statements that were not taken in, as there were too many robots.
+    :param worker: current description of the robot; None if it takes no tasks and only relays bids.
+    :param random: source of random delays.
+    :ivar bundle: the tasks that this robot bids for.
+    :ivar board: all known bids.
+    :ivar bent: number of this robot's bids that were clamped.
+    :ivar bends: the first clamped bid for each kind of task, by required capabilities.
+    :ivar refused: number of statements rejected because there were too many robots.
     """
 
     def __init__(
@@ -78,7 +78,7 @@ class Bidder:
         self._field = Field(())
         self._suited: Flags = np.zeros(0, bool)
         self._version = 0
-        # None: nothing, so that an earlier boot's bids stand; they end with the first statement.
+        # None until the first statement, which supersedes the bids of an earlier boot.
         self._stated: tuple[tuple[str, float], ...] | None = None
         self._stated_worker: Worker | None = None
         self.bundle = Bundle()
@@ -90,10 +90,10 @@ class Bidder:
         self._assignment: Assignment | None = None
         self._ticks = 0
         self._compare_at = self._next_comparison()
-        # What is to be passed on: at which tick, and how often it was heard meanwhile.
+        # Statements to relay: the due tick and the number of duplicates received since.
         self._relays: dict[str, tuple[int, int]] = {}
         self._sends: list[Send] = []
-        # Tasks for several robots that did not find them: since when, and until when they rest.
+        # Understaffed multi-robot tasks: when the wait started, and when their backoff ends.
         self._unfilled_since: dict[str, int] = {}
         self._resting_until: dict[str, int] = {}
         self._tasks_changed = False
@@ -103,7 +103,7 @@ class Bidder:
 
     @property
     def worker(self) -> Worker | None:
-        """Return the robot as it was told last."""
+        """Return the latest description of the robot."""
         return self._worker
 
     @property
@@ -113,12 +113,12 @@ class Bidder:
 
     @property
     def absent(self) -> frozenset[str]:
-        """Return the robots whose bids do not count."""
+        """Return the robots whose bids are ignored."""
         return self.board.absent
 
     @property
     def differences(self) -> dict[str, tuple[Difference, ...]]:
-        """Return which robots bid by other settings, and by which."""
+        """Return the robots that bid with different settings, and the differences."""
         return self._terms.differences()
 
     @property
@@ -129,11 +129,11 @@ class Bidder:
 
     @property
     def idle(self) -> bool:
-        """Return whether this robot bids for nothing, and has nothing to work out or pass on."""
+        """Return whether this robot has no bids and nothing to compute or relay."""
         return not (self._stale or self._relays or self._sends or self.bundle.names or self.path)
 
     def winners(self, task: str) -> tuple[str, ...]:
-        """Return who gets an open task as far as is known here; () for nobody."""
+        """Return the locally known winners of an open task; () if there are none."""
         if self._assignment is not None:
             return self._assignment.winners(task)
         return self.board.winners(task)
@@ -143,14 +143,14 @@ class Bidder:
             return self._assignment.bundles.get(self._config.robot, self.bundle)
         return self.bundle
 
-    # -- what there is to do, and who ----------------------------------------------------------
+    # -- tasks and workers -------------------------------------------------------------------------
 
     def add_tasks(self, tasks: Iterable[Task]) -> None:
         """
-        Note that tasks are open; one of a name that is open already takes its place.
+        Add open tasks, replacing any with the same name.
 
-        A bundle that is full would be blind to them, and one that is not would have to take them
-        last. So the bids of this robot are made anew.
+        A full bundle would ignore them and a partial one could only add them last, so this robot
+        rebids from scratch.
         """
         added = False
         for task in tasks:
@@ -162,10 +162,10 @@ class Bidder:
 
     def drop_tasks(self, names: Iterable[str], own: Collection[str] = ()) -> None:
         """
-        Note that tasks are not open any more: given to robots, ended or cancelled.
+        Remove tasks that are no longer open: assigned, finished or cancelled.
 
-        :param own: those of them that this robot carries out. What it took after them was figured
-            with them, so it stands; what it took after others is given up.
+        :param own: the removed tasks that this robot executes. Later bids accounted for them and
+            stay valid; bids made after other removed tasks are released.
         """
         for name in names:
             if self._tasks.pop(name, None) is not None:
@@ -177,9 +177,9 @@ class Bidder:
 
     def set_worker(self, worker: Worker | None) -> None:
         """
-        Note what this robot is now, and where; bids that were made stand, as in the paper.
+        Update this robot's description and position; existing bids stay, as in the paper.
 
-        :raises AllocationError: where it describes another robot.
+        :raises AllocationError: `worker` describes another robot.
         """
         if worker is not None and worker.robot != self._config.robot:
             raise AllocationError(
@@ -192,12 +192,12 @@ class Bidder:
             self.rebid()
 
     def set_absent(self, robots: frozenset[str]) -> None:
-        """Let bids of these robots not count: they are dead or have left."""
+        """Ignore the bids of these robots, which are dead or have left."""
         self.board.set_absent(robots - {self._config.robot})
         self._stale = True
 
     def rebid(self) -> None:
-        """Give all bids up, and make them anew from where the robot is now."""
+        """Release all bids and bid again from the robot's current position."""
         self.bundle.release_from(0)
         self._stale = True
 
@@ -209,7 +209,7 @@ class Bidder:
     # -- time and messages -----------------------------------------------------------------------
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass; `step` is to be called afterwards."""
+        """Advance time by `ticks`; call `step` afterward."""
         self._ticks += ticks
         if self._config.compare_ticks and self._ticks >= self._compare_at:
             self._compare_at = self._next_comparison()
@@ -220,7 +220,7 @@ class Bidder:
             self.rebid()
 
     def receive(self, sender: str, message: Message) -> None:
-        """Take a message in; `step` is to be called afterwards."""
+        """Process a message; call `step` afterward."""
         if isinstance(message, Bids):
             for statement in message.statements:
                 self._hear(sender, statement)
@@ -258,11 +258,11 @@ class Bidder:
                 del self._relays[robot]
 
     def _hear_of_itself(self, statement: BidStatement) -> None:
-        """Speak up against what is said to be this robot's own, and newer than all it said."""
+        """Supersede a statement in this robot's name that is newer than any it has sent."""
         number = (statement.incarnation, statement.version)
         if number > (self._config.incarnation, self._version):
             if statement.incarnation > self._config.incarnation:
-                return  # there is nothing that it could say against a later boot
+                return  # a statement from a later boot cannot be superseded
             self._version = statement.version
             self._stated = None
             self._stale = True
@@ -271,10 +271,10 @@ class Bidder:
 
     def step(self, now_s: float) -> None:
         """
-        Do all that follows from what was heard and noted.
+        Process all changes since the last step.
 
-        :param now_s: of the task clock.
-        :raises ScoringError: a user's scoring gave no number; the bids made so far stand.
+        :param now_s: current time on the task clock.
+        :raises ScoringError: a user's scoring did not return a number; the bids made so far remain.
         """
         if self._tasks_changed:
             self._tasks_changed = False
@@ -295,7 +295,7 @@ class Bidder:
         self._pass_on()
 
     def take_sends(self) -> list[Send]:
-        """Return what is to be sent since the last call."""
+        """Return the messages queued since the last call."""
         sends, self._sends = self._sends, []
         return sends
 
@@ -339,7 +339,7 @@ class Bidder:
         )
 
     def _figure_out(self, now_s: float) -> None:
-        """Figure out who does what from what all robots have said of themselves."""
+        """Compute the assignment from the descriptions of all robots."""
         workers = [
             statement.worker
             for statement in self.board.statements
@@ -360,7 +360,7 @@ class Bidder:
         self._note_bends(self._own_bundle())
 
     def _state(self) -> None:
-        """State anew what this robot bids for, where that has changed."""
+        """Publish this robot's bids if they have changed."""
         rows = self.bundle.rows()
         worker = None if self._config.method is Method.CBBA else self._worker
         if rows == self._stated and worker == self._stated_worker:
@@ -374,7 +374,7 @@ class Bidder:
         self._sends.append(Send((), Bids((statement,))))
 
     def _watch_unfilled(self) -> None:
-        """Let tasks rest that take several robots, wait for them for long, and get no further."""
+        """Back off from multi-robot tasks that have been understaffed for too long."""
         patience = self._config.patience_ticks
         if not patience:
             return
@@ -389,7 +389,7 @@ class Bidder:
             since = self._unfilled_since.setdefault(name, self._ticks)
             if self._ticks - since >= patience:
                 del self._unfilled_since[name]
-                # Not all at the same time, or they would all be back, and wait, at the same time.
+                # Randomize the backoff, or all robots would return and wait at the same time.
                 self._resting_until[name] = self._ticks + self._random.randint(
                     patience, 2 * patience
                 )

@@ -1,9 +1,9 @@
 """
-What one robot knows of all bids, its own among them, and who wins by them.
+One robot's view of all bids, including its own, and the resulting winners.
 
-A bid beats another when it is higher, and of equal ones that of the robot with the lesser name:
-a total order, so that robots who know the same bids see the same winners. A task that takes k
-robots is won by the k best.
+The higher bid wins, and ties go to the robot with the smaller name. This is a total order, so
+robots that know the same bids agree on the winners. A task that needs k robots goes to the k best
+bids.
 """
 
 from __future__ import annotations
@@ -21,8 +21,8 @@ class Board:
     """
     The newest statement of every robot.
 
-    :param robot: whose board it is.
-    :ivar absent: robots whose bids do not count.
+    :param robot: name of the robot that owns the board.
+    :ivar absent: robots whose bids are ignored.
     """
 
     def __init__(self, robot: str) -> None:
@@ -32,11 +32,10 @@ class Board:
         self.absent: frozenset[str] = frozenset()
         self._hash = b''
         self._field = Field(())
-        # Of the bid that must be beaten for each task of the field: its height, and whether an
-        # equal one of this robot beats it.
+        # For each task in the field, the bid to beat and whether this robot wins a tie with it.
         self._to_beat: Floats = np.zeros(0)
         self._beaten_by_equal: Flags = np.zeros(0, bool)
-        # Places for which these are to be found out anew, when somebody asks.
+        # Task indexes whose bid to beat must be recomputed on next use.
         self._unweighed: set[int] = set()
 
     @property
@@ -45,15 +44,15 @@ class Board:
         return self._statements.values()
 
     def statement(self, robot: str) -> BidStatement | None:
-        """Return the newest statement of a robot; None: nothing is known of it."""
+        """Return a robot's newest statement, or None if there is none."""
         return self._statements.get(robot)
 
     def present(self, statement: BidStatement) -> bool:
-        """Return whether what a robot states counts."""
+        """Return whether a statement counts because its robot is not absent."""
         return statement.robot not in self.absent
 
     def put(self, statement: BidStatement) -> bool:
-        """Take a statement in; returns whether it is news."""
+        """Store a statement; return whether it is new."""
         before = self._statements.get(statement.robot)
         if before is not None and not self._is_newer(statement, before):
             return False
@@ -70,7 +69,7 @@ class Board:
         return statement.incarnation > before.incarnation
 
     def set_absent(self, robots: frozenset[str]) -> None:
-        """Let the bids of these robots not count, and those of all others."""
+        """Ignore the bids of exactly these robots."""
         for robot in sorted(robots ^ self.absent):
             statement = self._statements.get(robot)
             if statement is not None:
@@ -100,10 +99,10 @@ class Board:
             if place is not None:
                 self._unweighed.add(place)
 
-    # -- who wins ---------------------------------------------------------------------------------
+    # -- winners -----------------------------------------------------------------------------------
 
     def set_field(self, field: Field) -> None:
-        """Take the tasks over that are open."""
+        """Set the open tasks."""
         self._field = field
         self._to_beat = np.zeros(len(field))
         self._beaten_by_equal = np.ones(len(field), bool)
@@ -129,14 +128,14 @@ class Board:
         self._beaten_by_equal[place] = self._robot < robot
 
     def beats(self, bids: Floats) -> Flags:
-        """Return for which tasks of the field bids of this robot would be among the winners."""
+        """Return, for each task in the field, whether this robot's bid would win."""
         if self._unweighed:
             self._weigh_all()
         result: Flags = (bids > self._to_beat) | ((bids == self._to_beat) & self._beaten_by_equal)
         return result
 
     def holds(self, name: str, bid: float) -> bool:
-        """Return whether a bid of this robot for an open task is among the winners."""
+        """Return whether this robot's bid for an open task is among the winners."""
         if self._unweighed:
             self._weigh_all()
         place = self._field.places[name]
@@ -144,7 +143,7 @@ class Board:
         return bool(bid > height or (bid == height and self._beaten_by_equal[place]))
 
     def winners(self, task: str) -> tuple[str, ...]:
-        """Return who wins a task by the bids that are known, the best first; () for nobody."""
+        """Return a task's winners by the known bids, best first; () if there are none."""
         place = self._field.places.get(task)
         if place is None:
             return ()
@@ -152,10 +151,10 @@ class Board:
         best = sorted(bids, key=lambda robot: (-bids[robot], robot))
         return tuple(best[: self._field.tasks[place].robots])
 
-    # -- what is known ----------------------------------------------------------------------------
+    # -- synchronization ---------------------------------------------------------------------------
 
     def known(self) -> tuple[KnownRow, ...]:
-        """Return which statement of each robot is the newest here, in order of their names."""
+        """Return the version of each robot's newest statement, sorted by robot."""
         return tuple(
             [(name, x.incarnation, x.version) for name, x in sorted(self._statements.items())]
         )
@@ -169,7 +168,7 @@ class Board:
         return self._hash
 
     def newer_than(self, rows: Iterable[KnownRow]) -> list[BidStatement]:
-        """Return the statements that somebody who knows `rows` lacks."""
+        """Return the statements that a peer with the versions in `rows` lacks."""
         known = {name: (incarnation, version) for name, incarnation, version in rows}
         return [
             statement
@@ -178,7 +177,7 @@ class Board:
         ]
 
     def lacks(self, rows: Iterable[KnownRow]) -> bool:
-        """Return whether somebody who knows `rows` knows what is not known here."""
+        """Return whether `rows` lists a statement that is missing locally."""
         for name, incarnation, version in rows:
             statement = self._statements.get(name)
             if statement is None or _number(statement) < (incarnation, version):

@@ -1,18 +1,17 @@
 """
-The bundle of one robot: the tasks that it bids for, in the order in which it took them, and the
-path in which it would carry them out (Choi, Brunet, How 2009, algorithm 3).
+One robot's bundle: the tasks it bids for in the order they were added, and the path in which it
+would execute them (Choi, Brunet, How 2009, algorithm 3).
 
-A robot takes the task of which it gains most, again and again, as long as its bid beats those of
-the others. The convergence of the algorithm rests on gains that diminish: a task never gains more
-when others were taken before. Where a scoring breaks that, a bid is bent back to the smallest one
-that stands before it in the bundle (the warped bids of Johnson, Choi, Ponda, How 2012), which is
-all that the proof asks for, and noted (`bends`).
+A robot repeatedly adds the task with the highest gain for which it outbids the others. Convergence
+requires diminishing gains: a task never gains more after others were added. If a scoring violates
+this, the bid is clamped to the smallest earlier bid in the bundle (the warped bids of Johnson,
+Choi, Ponda, How 2012), which is sufficient for the proof, and recorded in `bends`.
 
-As published a bundle depends on its history: a task that becomes free again, because another robot
-gave it up, can only be taken last, though the robot might have taken it first. Here a bundle is
-always what the algorithm would make of the bids of the others as they are: what would be taken
-before another task now makes the robot give up that other one (`first_surpassed`). So the result is
-that of the sequential greedy algorithm whatever came in between, in whatever order.
+In the published algorithm a bundle depends on its history: a task that another robot releases can
+only be added last, even if it would have been chosen first. Here a bundle always reflects the
+others' current bids: if a task would now be chosen before another, the robot releases that other
+task (`first_surpassed`). The result therefore equals that of the sequential greedy algorithm,
+regardless of the order of events.
 """
 
 from __future__ import annotations
@@ -26,17 +25,17 @@ from swarm_consensus.protocols.allocation.scoring import Scoring, Way
 from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.values import value
 
-# Gains beyond the bid before by no more than this share are the rounding of floats.
+# Relative tolerance within which a gain above the previous bid is a rounding error.
 _ROUNDING = 1e-9
 
 
 @value
 class Bend:
     """
-    A bid that was bent back.
+    A bid that was clamped to keep the bundle's bids from increasing.
 
-    :param gain: of the task, as the scoring has it.
-    :param bid: of the task before it in the bundle, which took its place.
+    :param gain: gain of the task according to the scoring.
+    :param bid: bid of the previous task in the bundle, used instead of the gain.
     """
 
     task: Task
@@ -46,12 +45,12 @@ class Bend:
 
 class Choice:
     """
-    What a robot would take next.
+    The task that a robot would add next.
 
-    :ivar place: of the task in the field.
-    :ivar position: in the path.
-    :ivar bid: bent back where it has to be.
-    :ivar gain: as the scoring has it.
+    :ivar place: index of the task in the field.
+    :ivar position: insertion position in the path.
+    :ivar bid: the bid, clamped if necessary.
+    :ivar gain: gain according to the scoring.
     """
 
     __slots__ = ('bid', 'gain', 'place', 'position')
@@ -64,7 +63,7 @@ class Choice:
 
     @property
     def bent(self) -> bool:
-        """Whether the gain was more than that of a task before it."""
+        """Whether the bid was clamped because the gain exceeded an earlier task's bid."""
         return self.gain > self.bid * (1 + _ROUNDING)
 
 
@@ -72,10 +71,10 @@ class Bundle:
     """
     The bundle of one robot.
 
-    :ivar names: tasks in the order in which they were taken.
-    :ivar bids: for them, in the same order; never rising.
-    :ivar path: the same tasks in the order in which they are carried out.
-    :ivar bends: bids that were bent back; the caller takes them away.
+    :ivar names: tasks in the order in which they were added.
+    :ivar bids: the corresponding bids; never increasing.
+    :ivar path: the same tasks in execution order.
+    :ivar bends: clamped bids; the caller clears the list.
     """
 
     def __init__(self) -> None:
@@ -83,8 +82,8 @@ class Bundle:
         self.bids: list[float] = []
         self.path: list[str] = []
         self.bends: list[Bend] = []
-        # What was to be had when each of them was taken: bids and gains of all tasks of the field;
-        # -inf where they stood in the path.
+        # Bids and gains of all tasks in the field at the time each task was added; -inf for tasks
+        # already in the path.
         self._then: list[tuple[Floats, Floats]] = []
         self._now: tuple[Floats, Floats] | None = None
 
@@ -103,11 +102,11 @@ class Bundle:
         beats: Callable[[Floats], Flags],
     ) -> Choice | None:
         """
-        Return the task to take next; None: there is none to be had that gains anything.
+        Return the next task to add, or None if no available task has a positive gain.
 
-        Of equal bids the one that gains more is taken, of these the one with the lesser name.
+        Ties between bids go to the higher gain, then to the smaller name.
 
-        :param beats: which tasks may be had for given bids.
+        :param beats: returns which tasks the given bids would win.
         """
         path = tuple([field.places[name] for name in self.path])
         gains = scoring.gains(Way(field, worker, now_s, path))
@@ -125,7 +124,7 @@ class Bundle:
         return Choice(place, int(positions[place]), float(bid[place]), float(gain[place]))
 
     def take(self, field: Field, choice: Choice) -> None:
-        """Put a task that was just chosen into the bundle and the path."""
+        """Add the task that was just chosen to the bundle and the path."""
         name = field.names[choice.place]
         nothing = np.full(len(field), -np.inf)
         self._then.append(self._now or (nothing, nothing))
@@ -138,9 +137,9 @@ class Bundle:
 
     def release_from(self, number: int) -> list[str]:
         """
-        Give up a task and all that were taken after it, whose gains were figured with it.
+        Release a task and all later ones, whose gains depended on it.
 
-        :returns: what was given up.
+        :returns: the released tasks.
         """
         gone = self.names[number:]
         del self.names[number:], self.bids[number:], self._then[number:]
@@ -148,17 +147,17 @@ class Bundle:
         return gone
 
     def remove(self, name: str) -> None:
-        """Take out a task that this robot carries out itself; the others stand as they did."""
+        """Remove a task that this robot executes, keeping the other bids."""
         number = self.names.index(name)
         del self.names[number], self.bids[number], self._then[number]
         self.path.remove(name)
 
     def first_surpassed(self, field: Field, beats: Callable[[Floats], Flags]) -> int:
         """
-        Return the number of the first task in whose place another one would be taken now.
+        Return the index of the first task that another task would now displace.
 
         :param beats: as in `choose`.
-        :returns: len(self) where there is none.
+        :returns: len(self) if there is none.
         """
         for number, (bid, gain) in enumerate(self._then):
             place, taken = field.places.get(self.names[number]), self.bids[number]
@@ -173,7 +172,7 @@ class Bundle:
         return len(self.names)
 
     def move_to(self, before: Field, after: Field) -> None:
-        """Follow the tasks to their places in another field; new ones there were not to be had."""
+        """Remap the stored bids to a new field, marking its new tasks as unavailable."""
         if not self._then:
             return
         places = np.array([before.places.get(name, -1) for name in after.names], int)
@@ -184,10 +183,10 @@ class Bundle:
         ]
 
     def rows(self) -> tuple[tuple[str, float], ...]:
-        """Return (task, bid) in the order in which they were taken."""
+        """Return (task, bid) pairs in the order in which they were added."""
         return tuple(zip(self.names, self.bids, strict=True))
 
 
 def first_missing(names: Sequence[str], kept: Callable[[str], bool]) -> int:
-    """Return the number of the first name that is not kept; len(names): all are."""
+    """Return the index of the first name that is not kept, or len(names) if all are."""
     return next((number for number, name in enumerate(names) if not kept(name)), len(names))

@@ -1,4 +1,4 @@
-"""How one robot bids: each setting with its meaning, unit and consequence."""
+"""Bidding configuration of one robot."""
 
 from __future__ import annotations
 
@@ -10,31 +10,31 @@ from swarm_consensus.protocols.values import value
 
 
 class Method(Enum):
-    """How robots find out who does what; the values are those in swarm.yaml."""
+    """Task allocation method; the values are those used in swarm.yaml."""
 
     CBBA = 'cbba'
-    GREEDY = 'greedy'  # every robot figures the sequential greedy allocation out for itself
-    OPTIMAL = 'optimal'  # likewise, the best assignment of one task to each robot
+    GREEDY = 'greedy'  # each robot computes the sequential greedy allocation locally
+    OPTIMAL = 'optimal'  # each robot computes the optimal one-task-per-robot assignment locally
 
 
 @value
 class BidderConfig:
     """
-    Settings of one robot. Times are ticks; the length of a tick is the caller's choice.
+    Bidder settings. Times are in ticks; the caller chooses the tick length.
 
-    :param incarnation: of this boot; greater than that of all boots before it.
-    :param method: the same at all robots.
-    :param bundle_max: most tasks that it bids for at once. More: it plans further ahead, and says
-        and computes more.
-    :param relay_ticks: what another robot states is passed on within so long, at random; 0: at
-        once. Longer: fewer robots pass on what the others have heard already.
-    :param relay_heard: who hears others pass a statement on so often does not do it too, and
-        comparisons make up for those whom nobody else reaches; 0: it does in any case.
-    :param compare_ticks: time between two comparisons of what is known, which make up for lost
-        messages; 0: none.
-    :param patience_ticks: a task that takes several robots and has not found them within so long
-        is let be for as long, so that the robots that wait for it do others meanwhile; 0: never.
-    :raises AllocationError: what cannot be, and what to change.
+    :param incarnation: incarnation of this boot; greater than that of all earlier boots.
+    :param method: allocation method; must match on all robots.
+    :param bundle_max: maximum number of tasks to bid for at a time. Larger values plan further
+        ahead but cost more traffic and computation.
+    :param relay_ticks: maximum random delay before relaying another robot's statement; 0 relays
+        immediately. Longer delays cause fewer redundant relays.
+    :param relay_heard: number of overheard relays of a statement that suppresses this robot's own
+        relay; comparisons repair any gaps. 0 always relays.
+    :param compare_ticks: interval between state comparisons, which repair lost messages; 0 disables
+        them.
+    :param patience_ticks: how long a multi-robot task may stay understaffed before its robots skip
+        it for as long and do other tasks; 0 disables this.
+    :raises AllocationError: a setting is invalid; the message says what to change.
     """
 
     robot: str

@@ -1,4 +1,4 @@
-"""What a step of a bidder wants done."""
+"""Effects of a bidder step."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Send:
     """
-    One message.
+    A message to send.
 
-    :param to: robots that it is for, never this one; () for every robot.
+    :param to: recipients, never including this robot; () for all robots.
     """
 
     to: tuple[str, ...]

@@ -1,11 +1,11 @@
-"""What goes wrong with tasks, robots and scores, told to whoever gave them."""
+"""Exceptions for invalid tasks, workers and scores."""
 
 from __future__ import annotations
 
 
 class AllocationError(ValueError):
-    """A task, a worker or a setting that cannot be; the text says what to change."""
+    """A task, worker or setting is invalid; the message says what to change."""
 
 
 class ScoringError(Exception):
-    """A user's scoring gave no usable number; the text is equal on every robot."""
+    """A user's scoring returned no valid number; the message is the same on every robot."""

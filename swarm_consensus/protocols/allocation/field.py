@@ -1,4 +1,4 @@
-"""The tasks that are open, as arrays: what scoring computes on."""
+"""The open tasks as arrays, used for scoring."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ _NEVER_S = np.inf
 
 class Field:
     """
-    Open tasks in the order of their names; a place in this order is how scoring names a task.
+    Open tasks sorted by name; scoring identifies a task by its index.
 
-    :param tasks: each name once.
-    :ivar places: by name.
-    :ivar position_m: a row (x, y, z) for each task.
-    :ivar opens_s: work may begin from then on, in s of the task clock; likewise the others.
-    :raises AllocationError: where a name stands twice.
+    :param tasks: the tasks, with unique names.
+    :ivar places: task index by name.
+    :ivar position_m: one (x, y, z) row per task.
+    :ivar opens_s: earliest start of the work; this and the other times are in s on the task clock.
+    :raises AllocationError: a task name is duplicated.
     """
 
     def __init__(self, tasks: Iterable[Task]) -> None:
@@ -59,7 +59,7 @@ class Field:
         return distances
 
     def suited(self, worker: Worker) -> Flags:
-        """Return which tasks a robot can do, wherever it is."""
+        """Return which tasks a robot can do, regardless of its position."""
         return np.array([worker.suits(task) for task in self.tasks], bool)
 
 

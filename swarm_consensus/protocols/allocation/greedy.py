@@ -1,9 +1,9 @@
 """
-Who does what, figured out at one place that knows all robots: the alternatives to CBBA.
+Centralized alternatives to CBBA, which need to know all robots.
 
-`sequential_greedy` gives away one task after the other, each to the robot with the highest bid for
-any (Choi, Brunet, How 2009, algorithm 2); CBBA comes to the same result without the one place.
-`best_assignment` is the optimum where one robot takes one task.
+`sequential_greedy` assigns one task at a time to the highest bidder (Choi, Brunet, How 2009,
+algorithm 2); CBBA reaches the same result without a central view. `best_assignment` is optimal for
+one task per robot.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from swarm_consensus.protocols.values import value
 @value
 class Assignment:
     """
-    Who does what.
+    An assignment of tasks to robots.
 
-    :ivar bundles: of every robot, by name.
-    :ivar total: sum of the bids for what was given away.
+    :ivar bundles: bundle of each robot, by name.
+    :ivar total: sum of the winning bids.
     """
 
     bundles: dict[str, Bundle]
     total: float
 
     def winners(self, task: str) -> tuple[str, ...]:
-        """Return the robots that a task was given to, in order of their names."""
+        """Return the robots assigned to a task, sorted by name."""
         return tuple([robot for robot, each in sorted(self.bundles.items()) if task in each])
 
 
@@ -41,11 +41,11 @@ def sequential_greedy(
     field: Field, workers: Sequence[Worker], scoring: Scoring, bundle_max: int, now_s: float = 0.0
 ) -> Assignment:
     """
-    Give tasks away in the order of bids, until none gains anything.
+    Assign tasks in descending bid order until no task has a positive gain.
 
-    Of equal bids that of the robot with the lesser name counts, as in `Board`.
+    Ties go to the robot with the smaller name, as in `Board`.
 
-    :raises AllocationError: where two robots have the same name.
+    :raises AllocationError: two robots have the same name.
     """
     robots = {worker.robot: worker for worker in sorted(workers, key=lambda each: each.robot)}
     bundles = {robot: Bundle() for robot in robots}
@@ -73,7 +73,7 @@ def sequential_greedy(
         total += choice.bid
         places[choice.place] -= 1
         for robot in robots:
-            # Others choose anew only where what they would have taken is gone.
+            # Other robots choose again only if their chosen task is no longer available.
             gone = robot in offers and offers[robot].place == choice.place
             if robot == winner or (gone and not places[choice.place]):
                 offer(robot)
@@ -84,13 +84,13 @@ def best_assignment(
     field: Field, workers: Sequence[Worker], scoring: Scoring, now_s: float = 0.0
 ) -> Assignment:
     """
-    Give each robot at most one task, so that the sum of what is gained is the greatest.
+    Assign at most one task to each robot, maximizing the total gain.
 
-    A task that takes k robots counts k times, and may get fewer.
+    A task that needs k robots counts k times and may get fewer robots.
 
-    :raises AllocationError: where two robots have the same name.
+    :raises AllocationError: two robots have the same name.
     """
-    # Here, because it takes long to import and only this method needs it.
+    # Import lazily: SciPy is slow to load and only this method needs it.
     from scipy.optimize import linear_sum_assignment
 
     robots = {worker.robot: worker for worker in sorted(workers, key=lambda each: each.robot)}
@@ -116,9 +116,9 @@ def best_assignment(
 
 def without_unfilled(field: Field, assign: Callable[[Field], Assignment]) -> Assignment:
     """
-    Assign, and again without the tasks that find too few robots, so that none waits for those.
+    Repeat the assignment without understaffed tasks, so that no robot waits for them.
 
-    They are left out one by one, first the one that lacks most robots.
+    Tasks are dropped one at a time, starting with the one that lacks the most robots.
     """
     while True:
         assignment = assign(field)

@@ -1,12 +1,12 @@
 """
-What robots say to each other about their bids.
+Messages of the bidding protocol.
 
-The algorithm as it was published sends for each task who is believed to win it, with which bid,
-and how new the sender's news of each robot is, and infers from these which of two beliefs is the
-older one (Choi, Brunet, How 2009, table I). Here every robot makes one *statement*, its whole
-bundle with its bids, under a number that rises with every change; others pass the newest statement
-of each robot on. So nothing has to be inferred: lost, doubled and overtaken messages change
-nothing, and no two clocks are compared. It takes no more room: a bundle is short.
+The published algorithm sends each task's presumed winner and bid, plus the age of the sender's
+information about each robot, and infers which belief is older (Choi, Brunet, How 2009, table I).
+Here each robot publishes one *statement* with its whole bundle and bids, under a version that
+increases with every change. Peers relay each robot's newest statement. No inference is needed:
+lost, duplicated and reordered messages are harmless, and no clocks are compared. Bundles are short,
+so messages are no larger.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ TERM_CHARACTERS_MAX = 512
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 _Term = Annotated[str, Bounds(length_max=TERM_CHARACTERS_MAX)]
-# Name of a setting, and its value.
+# Pairs of setting name and value.
 Terms = Annotated[tuple[tuple[_Id, _Term], ...], Bounds(length_max=TERMS_MAX)]
 # Robot, incarnation, version.
 KnownRow = tuple[_Id, int, int]
@@ -35,13 +35,13 @@ KnownRow = tuple[_Id, int, int]
 @value
 class BidStatement:
     """
-    What one robot bids for.
+    One robot's current bids.
 
-    Of two statements of a robot the one with the larger (incarnation, version) is in force.
+    Of two statements from a robot, the one with the larger (incarnation, version) wins.
 
-    :param bids: (task, bid > 0) in the order in which it took them; bids do not rise.
-    :param worker: the robot itself, where the others need it to figure out who does what.
-    :raises ValueError: bids that are none.
+    :param bids: (task, bid > 0) in the order the tasks were added; bids never increase.
+    :param worker: description of the robot, if the others need it to compute the assignment.
+    :raises ValueError: the bids are invalid.
     """
 
     robot: _Id
@@ -64,7 +64,7 @@ class BidStatement:
 
 @value
 class Bids:
-    """Statements, each the newest of its robot that the sender knows."""
+    """Bid statements, each the newest that the sender knows from its robot."""
 
     statements: Annotated[tuple[BidStatement, ...], Bounds(length_max=STATEMENTS_MAX)]
 
@@ -72,9 +72,9 @@ class Bids:
 @value
 class BidsHash:
     """
-    Hash over which statements the sender knows; who knows others answers with BidsKnown.
+    Hash of the sender's known statements; a peer that differs responds with BidsKnown.
 
-    :param terms: hash over the settings by which it bids; who bids by others asks with BidTerms.
+    :param terms: hash of the sender's bidding settings; a peer that differs sends BidTerms.
     """
 
     hash: Annotated[bytes, Bounds(length_max=HASH_BYTES)]
@@ -84,9 +84,10 @@ class BidsHash:
 @value
 class BidsKnown:
     """
-    Which statements the sender knows.
+    Versions of the statements that the sender knows.
 
-    :param answer: it answers another one, and is answered with statements only.
+    :param answer: whether this responds to another BidsKnown; it is then answered with statements
+        only.
     """
 
     rows: Annotated[tuple[KnownRow, ...], Bounds(length_max=ROBOTS_MAX)]
@@ -96,16 +97,16 @@ class BidsKnown:
 @value
 class BidTerms:
     """
-    The settings by which the sender bids, which are to be the same at all robots.
+    The sender's bidding settings, which must match on all robots.
 
-    :param terms: in the order of their names.
-    :param answer: it answers another one, and is not answered.
+    :param terms: the settings, sorted by name.
+    :param answer: whether this responds to another BidTerms and needs no response.
     """
 
     terms: Terms
     answer: bool = False
 
 
-# In the order of their kinds on the wire.
+# Ordered by wire number.
 MESSAGE_TYPES: tuple[type, ...] = (Bids, BidsHash, BidsKnown, BidTerms)
 Message = Bids | BidsHash | BidsKnown | BidTerms

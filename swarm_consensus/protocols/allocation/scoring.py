@@ -1,11 +1,10 @@
 """
-What a robot would gain by taking a task into its path, at each place where it could stand.
+Marginal gain of inserting a task at each position of a robot's path.
 
-A rule names how a path is scored; the gain of a task is the score of the path with it less that of
-the path without it (Choi, Brunet, How 2009, section IV-A, eq. 6 and 7). What a path may not hold
-gains -inf: work that would begin before its window opens waits, work that would begin after it
-closes or end behind its deadline is impossible, and so is a path longer than the robot's range.
-That goes for the tasks behind the new one as well.
+A rule defines a path's score. A task's gain is the score with the task minus the score without it
+(Choi, Brunet, How 2009, section IV-A, eq. 6 and 7). A robot that arrives early waits for the window
+to open. The gain is -inf if work would start after the window closes or finish after the deadline,
+or if the path exceeds the robot's range. The same applies to the tasks after the new one.
 """
 
 from __future__ import annotations
@@ -23,27 +22,27 @@ from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX, Worker
 from swarm_consensus.protocols.values import value
 
-# A user's rule: the robot, and the tasks of a path in order, to the score of the path. Both as
-# docs/tasks.md describes them, made for this call.
+# User-defined rule that maps a robot and a path's ordered tasks to a score. The arguments are
+# created per call; see docs/tasks.md.
 UserScoring = Callable[[dict[str, Any], list[dict[str, Any]]], object]
 
 TIME_DISCOUNTED = 'time_discounted'
 PATH_LENGTH = 'path_length'
 SCORING_NAMES = (TIME_DISCOUNTED, PATH_LENGTH)
-# Natural logarithm of the smallest factor that a discount comes to.
+# Negated natural logarithm of the smallest discount factor.
 _DISCOUNT_LOG_MAX = 600.0
 
 
 @value
 class ScoringSetting:
     """
-    How paths are scored.
+    Configuration of path scoring.
 
-    :param rule: one of SCORING_NAMES: `time_discounted`: worth * discount^(begin of the work),
-        `path_length`: worth - cost_per_m * way; summed over the path.
-    :param discount: factor by second, 0 < discount <= 1.
-    :param cost_per_m: what a metre takes off, >= 0.
-    :raises AllocationError: what cannot be, and what to change.
+    :param rule: one of SCORING_NAMES, summed over the path: `time_discounted` is worth *
+        discount^(start time), and `path_length` is worth - cost_per_m * distance.
+    :param discount: discount factor per second, 0 < discount <= 1.
+    :param cost_per_m: cost per metre travelled, >= 0.
+    :raises AllocationError: a setting is invalid; the message says what to change.
     """
 
     rule: str = TIME_DISCOUNTED
@@ -64,10 +63,10 @@ class ScoringSetting:
 @value
 class Way:
     """
-    Where a robot stands, and which tasks it carries out from there, in order.
+    A robot's position and the ordered tasks that it executes from there.
 
-    :param now_s: of the task clock.
-    :param path: places in the field.
+    :param now_s: current time on the task clock.
+    :param path: task indexes in the field.
     """
 
     field: Field
@@ -77,9 +76,9 @@ class Way:
 
     def schedule(self) -> tuple[list[float], list[float], list[float]]:
         """
-        Return when the work on each task begins and ends, and how far the robot has gone by then.
+        Return each task's start time, end time and cumulative distance.
 
-        Times in s of the task clock, ways in m.
+        Times are in s on the task clock, distances in m.
         """
         begin_s: list[float] = []
         end_s: list[float] = []
@@ -98,35 +97,35 @@ class Way:
         return begin_s, end_s, gone_m
 
     def from_start(self) -> Floats:
-        """Return the distances in m from where the robot stands to all tasks."""
+        """Return the distances in m from the robot to all tasks."""
         worker = self.worker
         return self.field.from_point(np.array((worker.x_m, worker.y_m, worker.z_m)))
 
 
 class Scoring(ABC):
-    """A way to score paths."""
+    """Interface for scoring paths."""
 
     @abstractmethod
     def gains(self, way: Way) -> Floats:
         """
-        Return what each task would gain at each place of the path.
+        Return the gain of each task at each position in the path.
 
-        :returns: a row for each place from 0 to len(path), a column for each task; -inf where it
-            is impossible. Columns of tasks that stand in the path mean nothing.
-        :raises ScoringError: a user's rule gave no number.
+        :returns: one row per position from 0 to len(path), one column per task; -inf if infeasible.
+            Columns of tasks already in the path are meaningless.
+        :raises ScoringError: a user's rule did not return a number.
         """
 
     @abstractmethod
     def settings(self) -> dict[str, str]:
-        """Return by which settings it scores; equal ones give equal gains."""
+        """Return the scoring settings; equal settings give equal gains."""
 
 
 class RuleScoring(Scoring):
     """
-    The rules of SCORING_NAMES.
+    Scoring with the built-in rules in SCORING_NAMES.
 
-    A task is put into the path at each place, for all tasks at once, and the rest of the path is
-    walked through behind it: paths are short, fields are wide.
+    The computation loops over path positions and is vectorized over tasks, because paths are short
+    and fields are large.
     """
 
     def __init__(self, setting: ScoringSetting) -> None:
@@ -134,7 +133,7 @@ class RuleScoring(Scoring):
         self._log_discount = math.log(setting.discount)
 
     def gains(self, way: Way) -> Floats:
-        """Return as `Scoring.gains` says."""
+        """Return the gains; see `Scoring.gains`."""
         field, worker, path = way.field, way.worker, way.path
         speed = worker.speed_mps
         legs = [way.from_start()] + [field.from_task(place) for place in path]
@@ -143,7 +142,7 @@ class RuleScoring(Scoring):
         total_m = gone_m[-1] if path else 0.0
         origin_s = self._origin_s(way.now_s)
         work_s = field.work / worker.rate
-        # Which tasks of the path can come to be too late.
+        # Find the path's tasks that have a closing time or deadline.
         ends_s = np.minimum(field.closes_s, field.deadline_s)
         strict = [math.isfinite(ends_s[p]) for p in path]
         before = [
@@ -180,7 +179,7 @@ class RuleScoring(Scoring):
         return gains
 
     def settings(self) -> dict[str, str]:
-        """Return the rule, and the number that it goes by."""
+        """Return the rule and its parameter."""
         setting = self._setting
         if setting.rule == TIME_DISCOUNTED:
             return {'scoring': setting.rule, 'discount': repr(setting.discount)}
@@ -188,11 +187,10 @@ class RuleScoring(Scoring):
 
     def _origin_s(self, now_s: float) -> float:
         """
-        Return from when on is discounted.
+        Return the reference time for discounting.
 
-        The same for all robots, so that their bids compare, and never so long ago that nothing is
-        left of them. The bids of two such periods do not compare well: those from before are
-        outbid by later ones.
+        It is the same on all robots, so that bids are comparable, and recent enough to avoid
+        underflow. Bids from different periods are not comparable: later ones outbid earlier ones.
         """
         if self._setting.rule != TIME_DISCOUNTED or not self._log_discount:
             return 0.0
@@ -200,7 +198,7 @@ class RuleScoring(Scoring):
         return now_s // period_s * period_s
 
     def _reward(self, worth: Any, begin_s: Any) -> Any:
-        """Return what tasks bring whose work begins then; a number, or an array."""
+        """Return the reward of tasks that start at `begin_s`, as a scalar or an array."""
         if self._setting.rule == TIME_DISCOUNTED:
             return worth * np.exp(self._log_discount * begin_s)
         return worth
@@ -208,11 +206,11 @@ class RuleScoring(Scoring):
 
 class UserPathScoring(Scoring):
     """
-    A user's own rule, which says what a path is worth.
+    Scoring with a user-defined rule for the value of a path.
 
-    Windows, deadlines and the range hold whatever it says.
+    Windows, deadlines and the range are enforced regardless of the rule.
 
-    :param name: for errors.
+    :param name: name of the rule, for error messages.
     """
 
     def __init__(self, name: str, function: UserScoring) -> None:
@@ -221,7 +219,7 @@ class UserPathScoring(Scoring):
         self._possible = RuleScoring(ScoringSetting(rule=PATH_LENGTH, cost_per_m=0.0))
 
     def gains(self, way: Way) -> Floats:
-        """Return as `Scoring.gains` says."""
+        """Return the gains; see `Scoring.gains`."""
         gains = self._possible.gains(way)
         without = self._score(way)
         path = way.path
@@ -236,7 +234,7 @@ class UserPathScoring(Scoring):
         return gains
 
     def settings(self) -> dict[str, str]:
-        """Return the name of the rule; that its code is the same is up to the user."""
+        """Return the rule's name; the user must ensure that its code matches on all robots."""
         return {'scoring': self._name}
 
     def _score(self, way: Way) -> float:
@@ -249,7 +247,7 @@ class UserPathScoring(Scoring):
         robot = {**asdict(way.worker), 'now_s': way.now_s}
         try:
             score = self._function(robot, told)
-        # A user's exception must not end the robot; its text may differ between robots.
+        # A user's exception must not crash the robot; its text may differ between robots.
         except Exception as error:  # noqa: BLE001
             raise ScoringError(
                 f"the scoring '{self._name}' raised {type(error).__name__}"

@@ -1,9 +1,9 @@
 """
-The settings by which robots bid, and whether those of the others are the same.
+Bidding settings, and detection of mismatches between robots.
 
-Bids are numbers that the scoring of a robot gives; they say who does what only where all robots
-have the same one. Nobody can see that from a bid. So robots compare a hash over the settings with
-what else they compare, and where it differs tell each other what they have.
+Bids are comparable only if all robots use the same scoring, which a bid does not reveal. Robots
+therefore include a hash of their settings in their periodic comparison and exchange the settings if
+it differs.
 """
 
 from __future__ import annotations
@@ -14,21 +14,21 @@ from swarm_consensus.protocols.allocation.config import BidderConfig, Method
 from swarm_consensus.protocols.allocation.messages import HASH_BYTES, TERM_CHARACTERS_MAX, Terms
 from swarm_consensus.protocols.allocation.scoring import Scoring
 
-# Name of a setting, what the other robot has, what this one has; None: it has none of the name.
+# (setting name, peer's value, local value); a missing setting is None.
 Difference = tuple[str, str | None, str | None]
 
 
 class TermsBook:
     """
-    What one robot bids by, and which robots bid by something else.
+    This robot's bidding settings and those of peers that differ.
 
-    :ivar own: its own settings, in the order of their names.
+    :ivar own: the local settings, sorted by name.
     """
 
     def __init__(self, config: BidderConfig, scoring: Scoring) -> None:
         settings = {'method': config.method.value, **scoring.settings()}
         if config.method is Method.GREEDY:
-            # Each figures out what the others take; in CBBA it is a robot's own affair.
+            # Each robot computes the others' bundles here; in CBBA this setting is local.
             settings['bundle_max'] = str(config.bundle_max)
         self.own: Terms = tuple(
             [(name, value[:TERM_CHARACTERS_MAX]) for name, value in sorted(settings.items())]
@@ -37,7 +37,7 @@ class TermsBook:
         self._others: dict[str, Terms] = {}
 
     def is_news(self, robot: str, terms_hash: bytes) -> bool:
-        """Note the hash of another robot; returns whether it is to be asked for its settings."""
+        """Record a peer's settings hash; return whether to request its settings."""
         if terms_hash == self.hash:
             self._others.pop(robot, None)
             return False
@@ -45,14 +45,14 @@ class TermsBook:
         return known is None or _hash(known) != terms_hash
 
     def put(self, robot: str, terms: Terms) -> None:
-        """Note the settings of another robot."""
+        """Record the settings of another robot."""
         if terms == self.own:
             self._others.pop(robot, None)
         else:
             self._others[robot] = terms
 
     def differences(self) -> dict[str, tuple[Difference, ...]]:
-        """Return what differs, by robot and in the order of their names."""
+        """Return the differing settings by robot, sorted by name."""
         own = dict(self.own)
         found = {}
         for robot, terms in sorted(self._others.items()):

@@ -1,10 +1,10 @@
 """
-Tasks and the robots that carry them out, as values.
+Value types for tasks and the robots that execute them.
 
-Places are in metres in one frame that all robots share (REP-103), amounts of work in any unit as
-long as the rates of the robots are in the same one by second. Times of a task are milliseconds of
-the *task clock*, which all robots read alike: in a swarm that is committed time
-(decision/tasks.py), in a bench whatever runs there.
+Positions are in metres in a frame shared by all robots (REP-103). Work may use any unit, provided
+the robots' rates use that unit per second. Task times are milliseconds on the *task clock*, which
+is the same for all robots: committed time in a swarm (decision/tasks.py), or the benchmark's own
+clock.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ ID_CHARACTERS_MAX = 128
 CAPABILITIES_MAX = 32
 TEAM_MAX = 64
 ORDER_MAX = 10_000
-# Largest coordinate, amount of work, range and value: far beyond any swarm, and far from where
-# sums of squares lose all their digits.
+# Maximum coordinate, amount of work, range and worth: far beyond any swarm's needs, yet small
+# enough for sums of squares to keep their precision.
 NUMBER_MAX = 1e9
 TIME_MS_MAX = 2**53
 
@@ -33,20 +33,20 @@ _TimeMs = Annotated[int, Bounds(maximum=TIME_MS_MAX)]
 @value
 class Task:
     """
-    Something that is to be done at a place.
+    A job to be done at a location.
 
-    :param task: its name, unique among the tasks that are not forgotten yet.
-    :param work: amount of work; a robot needs work / rate seconds for it. 0: being there is enough.
-    :param worth: what it is worth to have it done, > 0.
-    :param payload_kg: what the robot must be able to carry.
-    :param capabilities: what the robot must be able to do; all of them.
-    :param robots: how many robots it takes at once.
-    :param opens_ms: work may not begin before; 0: at any time.
-    :param closes_ms: work may not begin after; 0: at any time.
-    :param deadline_ms: work must have ended by then; 0: at any time.
-    :param group: tasks of one group are carried out in the order of their `order`: none begins
-        before all those of a lower one have ended. '': no group.
-    :raises AllocationError: what cannot be, and what to change.
+    :param task: name, unique among the tasks still retained.
+    :param work: amount of work, which takes work / rate seconds; 0 if arriving is enough.
+    :param worth: value of completing the task, > 0.
+    :param payload_kg: payload that the robot must be able to carry.
+    :param capabilities: capabilities that the robot must all have.
+    :param robots: number of robots needed simultaneously.
+    :param opens_ms: earliest start time; 0 for no limit.
+    :param closes_ms: latest start time; 0 for no limit.
+    :param deadline_ms: latest finish time; 0 for no limit.
+    :param group: tasks in a group run by `order`: none starts until all with a lower order have
+        finished. '' for no group.
+    :raises AllocationError: a field is invalid; the message says what to change.
     """
 
     task: _Id
@@ -95,14 +95,13 @@ class Task:
 @value
 class Worker:
     """
-    What a robot can do, and where it is.
+    A robot's capabilities and position.
 
-    :param rate: work by second, > 0.
-    :param payload_kg: most that it can carry.
-    :param range_m: how far it can still go before its battery is down to its reserve.
-    :param free_in_s: it is at its place, and can go on, after so long; what it carries out now
-        ends then.
-    :raises AllocationError: what cannot be, and what to change.
+    :param rate: work per second, > 0.
+    :param payload_kg: maximum payload.
+    :param range_m: remaining range until the battery reaches its reserve.
+    :param free_in_s: time until the robot finishes its current work and is free at this position.
+    :raises AllocationError: a field is invalid; the message says what to change.
     """
 
     robot: _Id
@@ -129,7 +128,7 @@ class Worker:
         _check_capabilities(where, self.capabilities)
 
     def suits(self, task: Task) -> bool:
-        """Return whether it can do what a task asks, wherever it is."""
+        """Return whether the robot meets a task's requirements, regardless of position."""
         return self.payload_kg >= task.payload_kg and set(task.capabilities) <= set(
             self.capabilities
         )

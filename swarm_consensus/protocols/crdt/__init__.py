@@ -1,13 +1,13 @@
 """
 Shared state: a map of registers, sets and counters that every robot may write at any time.
 
-Delta-state CRDTs: whatever is lost, doubled, reordered or cut off, replicas that have seen the same
-writes hold the same state, byte for byte. `kinds.py` says what the types mean, `state.py` how two
-states are joined, `replica.py` and `anti_entropy.py` how they meet, `settlement.py` how robots that
-are gone are forgotten.
+These are delta-state CRDTs: despite loss, duplication, reordering and partitions, replicas that
+have seen the same writes hold byte-identical state. `kinds.py` defines the types, `state.py` the
+join, `replica.py` and `anti_entropy.py` the synchronization, and `settlement.py` the pruning of
+departed robots.
 
-Liars are not borne here: a robot that may speak at all may write, remove and hide what it likes. It
-cannot crash another one, fill its memory beyond a bound, or carry its clock away.
+Byzantine faults are not tolerated: any admitted robot can write, remove or hide anything. It cannot
+crash a peer, exhaust its memory or push its clock arbitrarily far ahead.
 """
 
 from swarm_consensus.protocols.crdt.config import ReplicaConfig

@@ -1,8 +1,8 @@
 """
-Anti-entropy of one replica: when it compares, whom it pulls from, and how it answers.
+Anti-entropy for one replica: comparing digests, pulling and answering pulls.
 
-Whoever lacks something finds that out by the digest of another and pulls; nobody has to know what
-the others have. Digests become seldom while nothing happens, and come soon when something does.
+A replica detects missing data from a peer's digest and pulls it, so no replica tracks the others'
+state. Digests back off while idle and are sent promptly after a change.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ from swarm_consensus.protocols.crdt.messages import (
 )
 from swarm_consensus.protocols.crdt.state import State
 
-# Digests of a replica where nothing happens are up to so many times rarer.
+# Maximum factor by which an idle replica's digest interval grows.
 BACKOFF_MAX = 8
-# Pulls that are answered in one tick; what else is asked is asked again.
+# Maximum number of pulls answered per tick; the rest are retried by their senders.
 ANSWERS_PER_TICK_MAX = 8
 _NUMBER_MAX = 2**31
 _HASH_MAX = 2 ** (8 * HASH_BYTES) - 1
@@ -38,11 +38,11 @@ _HASH_MAX = 2 ** (8 * HASH_BYTES) - 1
 
 class AntiEntropy:
     """
-    The part of a replica that finds and mends differences.
+    The part of a replica that detects and repairs differences.
 
-    :param state: of the replica; only read here.
-    :param dropped: counts what is not answered.
-    :ivar in_step: this replica has once had all that another one had.
+    :param state: the replica's state; read-only here.
+    :param dropped: counter of unanswered pulls.
+    :ivar in_step: whether this replica has ever fully caught up with a peer.
     """
 
     def __init__(
@@ -54,13 +54,13 @@ class AntiEntropy:
         self._dropped = dropped
         self._ticks = 0
         self._interval = config.digest_ticks
-        # The first digests of robots that start together are spread.
+        # Spread out the first digests of robots that start together.
         self._digest_tick = random.randrange(config.digest_ticks)
         # Robots whose digest differed, the newest last.
         self._differing: dict[str, None] = {}
         self._pull_tick = 0
         self._number = random.randrange(_NUMBER_MAX)
-        # Whom the pull under way was sent to, and until when its end is waited for.
+        # Target of the pending pull, and the tick at which it times out.
         self._asked = ''
         self._timeout_tick = 0
         self._answered = 0
@@ -68,12 +68,12 @@ class AntiEntropy:
         self.in_step = False
 
     def take(self) -> list[Send]:
-        """Return what is to be sent."""
+        """Return and clear the queued messages."""
         send, self._send = self._send, []
         return send
 
     def changed(self) -> None:
-        """Tell the others soon how this replica stands."""
+        """Schedule a digest soon after a change."""
         self._interval = self._config.digest_ticks
         latest = self._ticks + self._interval
         if self._digest_tick > latest:
@@ -82,7 +82,7 @@ class AntiEntropy:
     # -- time -------------------------------------------------------------------------------------
 
     def idle_ticks(self, used: bool) -> int:
-        """Return after how many ticks something is due by time alone."""
+        """Return the number of ticks until the next timer fires."""
         due = []
         if used:
             due.append(self._digest_tick)
@@ -94,16 +94,16 @@ class AntiEntropy:
 
     @property
     def busy(self) -> bool:
-        """Return whether a difference is being mended."""
+        """Return whether a repair is in progress."""
         return bool(self._asked or self._differing)
 
     def rest(self, ticks: int) -> None:
-        """Let ticks pass in which there is nothing to do: it is not busy, and nothing is shared."""
+        """Skip ticks while the replica is not busy and the shared state is unused."""
         self._ticks += ticks
         self._answered = 0
 
     def tick(self, used: bool) -> None:
-        """Let a tick pass; a swarm that shares nothing sends nothing."""
+        """Advance one tick; nothing is sent while the shared state is unused."""
         self._ticks += 1
         self._answered = 0
         if used and self._ticks >= self._digest_tick:
@@ -126,13 +126,14 @@ class AntiEntropy:
     # -- pulling ----------------------------------------------------------------------------------
 
     def compare(self, sender: str, digest: Digest) -> bool:
-        """Take in how another replica stands; returns whether the two are equal."""
+        """Process a peer's digest; return whether it matches the local state."""
         if digest == self._digest():
             self._differing.pop(sender, None)
             self.in_step = True
             return True
         if not self._differing:
-            # Those who find a difference in one moment do not all ask in the next.
+            # Add jitter, so that replicas that detect a difference together do not all pull
+            # together.
             wait = 1 + self._random.randrange(self._config.pull_ticks)
             self._pull_tick = max(self._pull_tick, self._ticks + wait)
         self._differing[sender] = None
@@ -141,7 +142,7 @@ class AntiEntropy:
 
     def _pull(self, peer: str) -> None:
         state = self._state
-        # Its next digest tells whether there is still a difference.
+        # The peer's next digest shows whether a difference remains.
         self._differing.pop(peer, None)
         self._number = (self._number + 1) % _NUMBER_MAX
         self._asked = peer
@@ -152,7 +153,7 @@ class AntiEntropy:
         self._send.append(Send(pull, peer))
 
     def pulled(self, sender: str, message: Pulled) -> bool:
-        """Take in the end of an answer; returns whether it is that of the pull under way."""
+        """Process the end of a pull response; return whether it matches the pending pull."""
         if sender != self._asked or message.number != self._number:
             return False
         self._asked = ''
@@ -163,7 +164,7 @@ class AntiEntropy:
         return True
 
     def gone_there(self, message: Dots) -> list[Write]:
-        """Return the live writes that the sender has seen and that are live there no more."""
+        """Return the live local writes that the sender has seen and removed."""
         there = context_in(message)
         return [
             write
@@ -175,7 +176,7 @@ class AntiEntropy:
     # -- answering --------------------------------------------------------------------------------
 
     def answer(self, sender: str, pull: Pull) -> Context | None:
-        """Answer a pull; returns what the sender has seen, or None where there is no time."""
+        """Answer a pull; return the sender's context, or None if rate-limited."""
         if self._answered == ANSWERS_PER_TICK_MAX:
             self._dropped['BUSY'] += 1
             return None
@@ -191,14 +192,14 @@ class AntiEntropy:
             self._send.append(Send(delta, sender))
         if not more and level <= pull.level:
             more = self._tell_dots(sender, pull)
-        # A level can be taken over only where nothing was missing: some of this may be lost.
+        # Offer the level only if nothing was missing, because these deltas may be lost.
         lacks = pieces or more
         more = more or (pieces > 0 and level > pull.level)
         self._send.append(Send(Pulled(pull.number, more, 0 if lacks else level), sender))
         return there
 
     def _tell_dots(self, sender: str, pull: Pull) -> bool:
-        """Tell what is live in buckets that differ; returns whether there are more of these."""
+        """Send the live hashes of differing buckets; return whether more buckets remain."""
         ours = self._state.bucket_hashes()
         differing = [
             bucket
@@ -208,7 +209,7 @@ class AntiEntropy:
         ]
         if not differing:
             return False
-        # Some differ because of writes on their way, so those that matter must all have a turn.
+        # Shuffle so that every bucket gets a turn; some differ only because of writes in flight.
         self._random.shuffle(differing)
         writers, spans = tabled(list(self._state.context.spans()))
         room = self._config.message_bytes_max - sum(len(writer) + 3 for writer in writers)
@@ -225,7 +226,7 @@ class AntiEntropy:
         return len(told) < len(differing)
 
     def _range(self, bucket: int, count_max: int) -> HashRange:
-        """Return the hashes of a bucket, or so many in a row where they are too many."""
+        """Return a bucket's hashes, or a random run of `count_max` if there are too many."""
         hashes = self._state.hashes_in(bucket)
         if len(hashes) <= count_max:
             first, last = 0, len(hashes)

@@ -1,13 +1,13 @@
 """
-Hybrid logical clock, for writes that nothing else orders.
+Hybrid logical clock for ordering concurrent writes.
 
-Kulkarni, Demirbas, Madappa, Avva, Leone: 'Logical physical clocks', OPODIS 2014, section 3, in one
-number: milliseconds in the upper bits, a counter in the lower 16. A write that has seen another one
-replaces it whatever the clocks say; the time only chooses among concurrent ones.
+Follows Kulkarni, Demirbas, Madappa, Avva, Leone: 'Logical physical clocks', OPODIS 2014, section 3,
+packed into one number: milliseconds in the upper bits and a counter in the lower 16. A write always
+replaces those it has seen; timestamps only order concurrent writes.
 
-A peer moves this clock no further than `ahead_ms_max` beyond the robot's own. So a clock that is a
-year ahead, or a robot that lies, does not carry the whole swarm with it: its own concurrent writes
-win, the next write that has seen them takes their place, and nobody else's time is changed.
+A peer can advance this clock at most `ahead_ms_max` beyond the robot's own. A clock that is a year
+ahead, or a Byzantine robot, therefore cannot drag the swarm along. Its concurrent writes win until
+a later write replaces them, and other clocks are unaffected.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ class HybridClock:
     """
     The clock of one replica.
 
-    :param ahead_ms_max: how far beyond the robot's own clock a peer may move this one.
-    :ivar latest: the newest time that it gave or took over.
+    :param ahead_ms_max: maximum amount by which a peer may advance this clock beyond the robot's
+        own.
+    :ivar latest: the newest timestamp issued or observed.
     """
 
     def __init__(self, ahead_ms_max: int) -> None:
@@ -30,7 +31,7 @@ class HybridClock:
 
     def now(self, physical_ms: int) -> int:
         """
-        Return the time of a write: later than all that this clock gave or took over.
+        Return a timestamp later than all issued or observed so far.
 
         :param physical_ms: the robot's own clock; may run backward.
         """
@@ -39,9 +40,9 @@ class HybridClock:
 
     def observe(self, time: int, physical_ms: int) -> bool:
         """
-        Take over the time of a peer's write, unless it is too far ahead.
+        Advance to the timestamp of a peer's write, unless it is too far ahead.
 
-        :returns: whether it is within bounds.
+        :returns: whether the timestamp is within bounds.
         """
         if time <= self.latest:
             return True
@@ -52,5 +53,5 @@ class HybridClock:
 
 
 def milliseconds(time: int) -> int:
-    """Return the physical part of a time."""
+    """Return the physical part of a timestamp."""
     return time >> COUNTER_BITS

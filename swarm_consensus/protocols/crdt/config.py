@@ -1,11 +1,11 @@
-"""How one replica is set up: each setting with its meaning."""
+"""Configuration of one replica."""
 
 from __future__ import annotations
 
 from swarm_consensus.protocols.crdt.kinds import VALUE_BYTES_MAX
 from swarm_consensus.protocols.values import value
 
-# Room in a message for the names of writers, spans and the message itself.
+# Bytes reserved in a message for writer names, spans and framing.
 MESSAGE_OVERHEAD_BYTES = 1_000
 _FROM_1 = (
     'digest_ticks',
@@ -25,28 +25,29 @@ _FROM_1 = (
 @value
 class ReplicaConfig:
     """
-    Settings of one replica. Times are ticks; the length of a tick is the caller's choice.
+    Replica settings. Times are in ticks; the caller chooses the tick length.
 
     :param robot: name of the robot.
-    :param others: robots that have to be heard before it goes on under the name of an earlier boot.
-    :param digest_ticks: ticks between two digests to all. Shorter: what was lost is noticed sooner.
-        Longer: fewer bytes.
-    :param pull_ticks: least ticks between two pulls. Every write on its way makes digests differ,
-        and most of these differences are gone by themselves.
-    :param pull_timeout_ticks: ticks after which an answer is no longer waited for.
-    :param flush_ticks: most ticks until what came from others is durable, too; own writes are
-        durable before they leave.
-    :param listen_ticks: how long a replica that has no name yet listens for the level of the others
-        before it writes.
-    :param value_bytes_max: largest value of a register.
-    :param bytes_max: memory that live writes take, about; a write beyond it is refused, and twice
-        as much is taken from peers.
-    :param message_bytes_max: largest message, about.
-    :param pieces_max: deltas in the answer to one pull.
-    :param rows_max: rows and spans of the causal context; a delta that needs more is dropped.
+    :param others: robots that must be heard from before the replica reuses an earlier boot's name.
+    :param digest_ticks: interval between digest broadcasts. Shorter values detect loss sooner;
+        longer ones save bandwidth.
+    :param pull_ticks: minimum interval between pulls. Writes in flight make digests differ, and
+        most such differences resolve without a pull.
+    :param pull_timeout_ticks: timeout for the response to a pull.
+    :param flush_ticks: maximum delay before remote writes are persisted; local writes are persisted
+        before they are sent.
+    :param listen_ticks: how long an unnamed replica waits to learn the peers' level before writing.
+    :param value_bytes_max: maximum size of a register value.
+    :param bytes_max: approximate memory limit for live writes. Local writes beyond it are refused;
+        twice as much is accepted from peers.
+    :param message_bytes_max: approximate maximum message size.
+    :param pieces_max: maximum number of deltas in the response to one pull.
+    :param rows_max: maximum number of rows and spans in the causal context; a delta that exceeds it
+        is dropped.
     :param ahead_ms_max: see HybridClock.
-    :param requests_max: requests to counters that this replica lets the others know of.
-    :raises ValueError: settings that cannot work.
+    :param requests_max: maximum number of counter requests that this replica shares for
+        deduplication.
+    :raises ValueError: the settings are invalid.
     """
 
     robot: str

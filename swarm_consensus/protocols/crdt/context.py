@@ -1,13 +1,13 @@
 """
-Causal context: which dots a replica has seen, in a size that departed replicas do not add to.
+Causal context: the dots that a replica has seen, with no space used for departed replicas.
 
-A dot (writer, sequence) names one write. A context holds, for each writer, how far its dots are
-seen without a gap (a version vector) and spans beyond gaps (the dot cloud); Almeida, Shoker,
-Baquero: 'Delta state replicated data types', J. Parallel Distrib. Comput. 111, 2018, section 7.2.
+A dot (writer, sequence) identifies one write. For each writer, a context stores the contiguous
+prefix of seen dots (a version vector) and the spans after gaps (the dot cloud); see Almeida,
+Shoker, Baquero: 'Delta state replicated data types', J. Parallel Distrib. Comput. 111, 2018,
+section 7.2.
 
-Beside that it has a level. All dots of a writer whose name was made below the level count as seen,
-unless the writer has a row here: these are the writers that are settled (settlement.py), and they
-take no room.
+A context also has a level. If a writer's name was created below that level and it has no row, all
+its dots count as seen. Such writers are settled (settlement.py) and take no space.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from swarm_consensus.protocols.crdt.ids import level_of
 
-# Larger than every sequence number: a span up to here is all that a writer ever wrote.
+# Larger than any sequence number; a span ending here covers all of a writer's dots.
 ALL = 2**62
 SEQUENCE_MAX = ALL - 1
 
@@ -31,9 +31,9 @@ class Context:
     """
     A set of dots.
 
-    :ivar level: of the settled history that it covers.
-    :ivar rows: by writer, the sequence number up to which all its dots are seen.
-    :ivar gaps: by writer, spans of dots that are seen beyond a gap, sorted, apart from each other.
+    :ivar level: level of the settled history that the context covers.
+    :ivar rows: per writer, the sequence number up to which all dots were seen.
+    :ivar gaps: per writer, the sorted, disjoint spans of dots seen after a gap.
     """
 
     __slots__ = ('gaps', 'level', 'rows')
@@ -59,7 +59,7 @@ class Context:
     __hash__ = None  # type: ignore[assignment]
 
     def copy(self) -> Context:
-        """Return a copy that no longer changes with this one."""
+        """Return an independent copy."""
         return Context(self.level, self.rows, self.gaps)
 
     def contains(self, writer: str, sequence: int) -> bool:
@@ -85,7 +85,7 @@ class Context:
         )
 
     def add(self, writer: str, first: int, last: int) -> None:
-        """Note that the dots first..last of a writer were seen."""
+        """Mark the dots first..last of a writer as seen."""
         row = self.rows.get(writer)
         if row is None:
             if level_of(writer) < self.level:
@@ -119,12 +119,12 @@ class Context:
             del self.gaps[writer]
 
     def drop(self, writer: str) -> None:
-        """Forget the row of a writer; of one below the level all counts as seen from then on."""
+        """Remove a writer's row; if the writer is below the level, all its dots count as seen."""
         self.rows.pop(writer, None)
         self.gaps.pop(writer, None)
 
     def spans_of(self, writer: str) -> list[_Range]:
-        """Return what was seen of a writer, sorted, apart from each other."""
+        """Return the sorted, disjoint spans seen from a writer."""
         row = self.rows.get(writer)
         if row is None:
             return [(1, ALL)] if level_of(writer) < self.level else []
@@ -134,11 +134,11 @@ class Context:
         return spans
 
     def missing(self, writer: str, other: Context) -> list[_Range]:
-        """Return what was seen of a writer here, and not by `other`."""
+        """Return a writer's spans that this context has seen and `other` has not."""
         return _minus(self.spans_of(writer), other.spans_of(writer))
 
     def spans(self) -> Iterator[Span]:
-        """Give all that has a row, sorted; a writer of which nothing was seen yet as 0..0."""
+        """Yield the sorted spans of all writers with a row; an empty row yields 0..0."""
         for writer in sorted(self.rows):
             spans = self.spans_of(writer) or [(0, 0)]
             for first, last in spans:
@@ -146,16 +146,16 @@ class Context:
 
     @property
     def size(self) -> int:
-        """Return how many rows and spans it takes."""
+        """Return the number of rows and spans."""
         beyond = sum(map(len, self.gaps.values())) if self.gaps else 0
         return len(self.rows) + beyond
 
 
 def context_of(level: int, spans: Iterable[Span]) -> Context:
-    """Return the context that `Context.spans` gave."""
+    """Rebuild a context from the output of `Context.spans`."""
     context = Context(level)
     for writer, first, last in spans:
-        # A row even where nothing was seen yet; without it all would count as seen.
+        # Create the row even if it is empty; without it, all dots would count as seen.
         context.rows.setdefault(writer, 0)
         if last:
             context.add(writer, first, last)
@@ -163,7 +163,7 @@ def context_of(level: int, spans: Iterable[Span]) -> Context:
 
 
 def _minus(these: list[_Range], those: list[_Range]) -> list[_Range]:
-    """Return what is in `these` and not in `those`; both sorted, spans apart from each other."""
+    """Return `these` minus `those`; both must be sorted and disjoint."""
     result = []
     place = 0
     for first, last in these:

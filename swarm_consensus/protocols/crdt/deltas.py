@@ -1,4 +1,4 @@
-"""How writes and removals become deltas that fit into a message, each a state by itself."""
+"""Packing of writes and removals into self-contained deltas that each fit a message."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from swarm_consensus.protocols.crdt.context import Dot, Span
 from swarm_consensus.protocols.crdt.kinds import WireWrite, Write
 from swarm_consensus.protocols.crdt.messages import Delta
 
-# What a write takes on the wire beside key, element and value, at most.
+# Maximum wire size of a write, excluding its key, element and value.
 WRITE_WIRE_BYTES = 40
 WRITER_WIRE_BYTES = 170
 SPAN_WIRE_BYTES = 24
 
 
 class Piece:
-    """A delta in the making."""
+    """Builder for one delta."""
 
     def __init__(self, bytes_max: int) -> None:
         self._room = bytes_max
@@ -57,11 +57,11 @@ class Piece:
 
 def deltas_of(writes: Iterable[Write], removed: Iterable[Dot], bytes_max: int) -> Iterator[Delta]:
     """
-    Give some changes as deltas.
+    Yield deltas for a set of changes.
 
-    :param writes: that are new.
+    :param writes: the new writes.
     :param removed: dots of writes that are no longer live.
-    :param bytes_max: of a delta on the wire, about.
+    :param bytes_max: approximate maximum wire size of a delta.
     """
     piece = Piece(bytes_max)
     for write in writes:
@@ -79,7 +79,7 @@ def deltas_of(writes: Iterable[Write], removed: Iterable[Dot], bytes_max: int) -
 
 
 def _spans_of(dots: Iterable[Dot]) -> Iterator[Span]:
-    """Give dots as spans, sorted."""
+    """Yield the dots as sorted spans."""
     span: Span | None = None
     for writer, sequence in sorted(dots):
         if span is not None and span[0] == writer and span[2] + 1 == sequence:
@@ -93,8 +93,8 @@ def _spans_of(dots: Iterable[Dot]) -> Iterator[Span]:
 
 
 def wire_size(write: Write) -> int:
-    """Return the most bytes that a write takes on the wire, without the name of its writer."""
-    # A character of a key has up to 4 bytes in UTF-8; those of most keys have one.
+    """Return the maximum wire size of a write, excluding its writer's name."""
+    # A character takes up to 4 bytes in UTF-8, but most keys are ASCII.
     key = write[0]
     size = len(key) if key.isascii() else 4 * len(key)
     return size + len(write[2]) + len(write[6]) + WRITE_WIRE_BYTES

@@ -1,9 +1,9 @@
 """
-What a replica wants done, as one immutable batch.
+The effects of a replica, as one immutable batch.
 
-The caller's duty, in this order: make `keep` durable, all or nothing; only then send `send` and
-tell those whose writes are in it that they are done. A dot that left and is not on the disk could
-be made a second time after a reboot, and the two would be taken for one write.
+The caller must first persist `keep` atomically, and only then send `send` and acknowledge the
+writes it contains. A dot that was sent but not persisted could be reused after a reboot, and the
+two writes would be mistaken for one.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from swarm_consensus.protocols.values import value
 @value
 class Own:
     """
-    A name under which the store of this robot has written.
+    A replica name under which this robot's store has written.
 
-    :param last: the last dot made.
-    :param heard: all up to this one are known to be seen by another robot.
+    :param last: sequence number of the last dot created.
+    :param heard: sequence number up to which another robot is known to have seen all dots.
     """
 
     name: Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
@@ -36,11 +36,12 @@ class Own:
 @value
 class Standing:
     """
-    All of a replica that is kept beside its live writes.
+    A replica's persistent state, other than its live writes.
 
-    :param own: names that are not settled yet, the one in use last; () before the first write.
-    :param level: of the context, with `writers` and `spans`.
-    :param settlement: the record of the level; None at level 0.
+    :param own: own names that are not yet settled, with the current one last; () before the first
+        write.
+    :param level: level of the context, which `writers` and `spans` complete.
+    :param settlement: settlement record of the level; None at level 0.
     """
 
     own: tuple[Own, ...]
@@ -58,9 +59,9 @@ class Standing:
 @value
 class Keep:
     """
-    What to make durable.
+    Changes to persist.
 
-    :param writes: live writes by their dots; None: this dot is live no more.
+    :param writes: live writes by dot; None if the dot is no longer live.
     """
 
     writes: tuple[tuple[Dot, Write | None], ...]
@@ -72,7 +73,7 @@ class Send:
     """
     A message to send.
 
-    :param to: one robot; '': all of them.
+    :param to: the recipient; '' for all robots.
     """
 
     message: Message
@@ -82,14 +83,14 @@ class Send:
 @value
 class Effects:
     """
-    One batch.
+    One batch of effects.
 
-    :param keep: durable before anything is sent; None: nothing to keep.
-    :param send: messages.
-    :param changed: keys under which something changed.
-    :param lost: own writes that were given up, because nobody can say any more whether others had
+    :param keep: changes to persist before anything is sent; None if there are none.
+    :param send: messages to send.
+    :param changed: keys whose content changed.
+    :param lost: local writes that were discarded because it is no longer known whether peers had
         seen and removed them (settlement.py, rule 4).
-    :param void: live writes of others that a settlement made void.
+    :param void: live writes of peers that a settlement invalidated.
     """
 
     keep: Keep | None = None
@@ -101,7 +102,7 @@ class Effects:
 
 @value
 class Image:
-    """What a replica was when its robot went down: its standing and its live writes."""
+    """A replica's stored state at shutdown: its `Standing` and its live writes."""
 
     standing: Standing
     writes: tuple[Write, ...]

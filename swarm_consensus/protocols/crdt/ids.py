@@ -1,11 +1,11 @@
 """
-Names of replicas: `<robot>/<level>/<boot>/<nonce>`, made once and never used again.
+Replica names: `<robot>/<level>/<boot>/<nonce>`, which are never reused.
 
-A robot bears one name for as long as its store knows all that it wrote under it. A robot whose
-store was lost, damaged or put back takes a new one, so that no dot is ever made twice. That a store
-was put back to an older copy it cannot see: so after a boot a robot goes on under its name only
-when each of the others was heard to know no more of it, and takes a new one if it has to write
-before. The level is that of the settled history (settlement.py) in which the name was made.
+A robot keeps its name as long as its store has everything written under it. If the store is lost,
+corrupted or restored, the robot takes a new name, so that no dot is created twice. A restore cannot
+be detected locally, so after a boot the robot reuses its name only once every peer has confirmed
+that it has no newer dots. If it must write before then, it takes a new name. The level is that of
+the settled history (settlement.py) when the name was created.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ def replica_id(robot: str, level: int, boot: int, nonce: int) -> str:
     """
     Return the name of a replica.
 
-    :param level: of the settled history that the robot holds.
+    :param level: level of the robot's settled history.
     :param boot: incarnation of the robot.
-    :param nonce: random, for robots whose incarnations begin anew.
-    :raises ValueError: what could not be read back.
+    :param nonce: random number, for robots whose incarnation counter restarts.
+    :raises ValueError: the resulting name could not be parsed.
     """
     name = f'{robot}/{level}/{boot}/{nonce:x}'
     if _ID.fullmatch(name) is None:
@@ -38,26 +38,26 @@ def replica_id(robot: str, level: int, boot: int, nonce: int) -> str:
 
 
 def is_replica_id(name: str) -> bool:
-    """Return whether a peer's word is the name of a replica."""
+    """Return whether a string from a peer is a valid replica name."""
     return _parts(name) is not None
 
 
 def level_of(name: str) -> int:
-    """Return the level at which a name was made."""
+    """Return the level at which a name was created."""
     parts = _parts(name)
     assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
     return parts[1]
 
 
 def robot_of(name: str) -> str:
-    """Return the robot that bears or bore a name."""
+    """Return the robot that a replica name belongs to."""
     parts = _parts(name)
     assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
     return parts[0]
 
 
 def boot_of(name: str) -> int:
-    """Return the incarnation in which a robot took a name."""
+    """Return the incarnation in which a name was created."""
     parts = _parts(name)
     assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
     return parts[2]

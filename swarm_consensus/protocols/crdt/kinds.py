@@ -1,24 +1,23 @@
 """
-The data types: what the live writes under a key mean.
+The data types, which interpret the live writes under a key.
 
-All of them are made of the same stuff: a set of writes, each under its dot, in an observed-remove
-map (state.py). A write replaces those that it has seen; concurrent ones stand beside each other,
-and here is how each type reads them:
+Every type is a set of writes, each identified by its dot, in an observed-remove map (state.py). A
+write replaces those that it has seen. Concurrent writes coexist, and each type interprets them as
+follows:
 
-- REGISTER, last writer wins: of concurrent writes the one of the latest time (clock.py).
+- REGISTER, last writer wins: the concurrent write with the latest timestamp (clock.py).
 - MULTI, multi-value register: all concurrent values.
-- GROW_SET: elements are added, never taken away one by one.
-- ADD_SET, add-wins set (OR-set): a removal takes the additions that it has seen, so an addition
-  that is concurrent to it stays.
-- COUNTER, PN-counter: one write a writer, with the sum of its increments and of its decrements.
+- GROW_SET: elements can be added but not removed individually.
+- ADD_SET, add-wins set (OR-set): a removal affects only the additions it has seen, so a concurrent
+  addition survives.
+- COUNTER, PN-counter: one write per writer, with the sums of its increments and decrements.
 
-Beside a counter stand the newest requests that were counted in it, which users do not see: REQUEST.
-Their element is the request id, and their value what was added. Two robots that were given the same
-request while neither heard of the other both count it. When they meet, one of them takes its own
-back: whose name comes later.
+A counter also stores its newest requests as hidden REQUEST writes, whose element is the request ID
+and whose value is the amount added. Two partitioned robots that receive the same request both count
+it. When they reconnect, the one whose name sorts later reverts its increment.
 
-A map in the map is a common prefix of keys: `robots/r1/battery` lies in the map `robots/r1/`, and
-to remove that map is to remove all that was seen below it.
+A nested map is a common key prefix: `robots/r1/battery` is in the map `robots/r1/`, and removing
+that map removes everything seen below it.
 """
 
 from __future__ import annotations
@@ -54,8 +53,8 @@ class Kind(IntEnum):
 SETS = frozenset({Kind.GROW_SET, Kind.ADD_SET})
 REQUEST = 6
 
-# Key, kind, element of a set (else empty), writer, sequence, time of a register (else 0), value of
-# a register or sums of a counter (else empty). On the wire the writer is its place in a table.
+# Key, kind, set element (or empty), writer, sequence, register timestamp (or 0), and register value
+# or counter sums (or empty). On the wire, the writer is a table index.
 Write = tuple[str, int, bytes, str, int, int, bytes]
 WireWrite = tuple[
     Annotated[str, Bounds(length_max=KEY_CHARACTERS_MAX)],
@@ -69,7 +68,7 @@ WireWrite = tuple[
 
 
 def is_well_formed(key: str, kind: int, item: bytes, time: int, value: bytes) -> bool:
-    """Return whether the parts of a write that are within their bounds go together."""
+    """Return whether the bounds-checked fields of a write are consistent."""
     if not key:
         return False
     if kind == Kind.REGISTER:
@@ -95,16 +94,16 @@ def unpack_sums(value: bytes) -> tuple[int, int]:
 
 
 def winner(writes: Iterable[Write]) -> Write:
-    """Return the write of a last-writer-wins register that counts; of equal times, by the dot."""
+    """Return the winning write of a last-writer-wins register; the dot breaks ties."""
     return max(writes, key=lambda write: (write[5], write[3], write[4]))
 
 
 def newest_of_each(writes: Iterable[Write]) -> list[Write]:
     """
-    Return the writes at one place without those that their own writer has replaced.
+    Return each writer's newest write in a slot.
 
-    A replica always writes in the place of what it wrote there before. But where the change that
-    said so was lost together with its robot's disk, both are live.
+    A replica always replaces its previous write in a slot, but both stay live if that removal was
+    lost with the robot's disk.
     """
     newest: dict[str, Write] = {}
     for write in writes:
@@ -115,7 +114,7 @@ def newest_of_each(writes: Iterable[Write]) -> list[Write]:
 
 
 def values_of(writes: Iterable[Write]) -> tuple[bytes, ...]:
-    """Return the values of a multi-value register, each once, sorted."""
+    """Return the distinct values of a multi-value register, sorted."""
     return tuple(sorted({write[6] for write in newest_of_each(writes)}))
 
 

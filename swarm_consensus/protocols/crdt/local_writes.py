@@ -1,8 +1,8 @@
 """
-What the user of one replica does to it: each change is checked, made, and noted to be told.
+Local writes to a replica: each change is validated, applied and queued for sending.
 
-A write takes the place of what this replica has seen live there. Its dot is the next one under the
-name of the replica, which it takes with its first write.
+A write replaces the live writes that this replica has seen in its slot. It gets the next dot under
+the replica's name, which is created with the first write.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ from swarm_consensus.protocols.crdt.state import WRITE_OVERHEAD_BYTES, State, si
 
 
 class RefusedError(ValueError):
-    """A write that cannot be; the text says what to change."""
+    """The write is invalid; the message says what to change."""
 
 
 class LocalWrites(ABC):
     """
-    The part of a `Replica` for its user; see there.
+    The user-facing part of `Replica`.
 
-    :ivar state: to read from; only to be changed by the methods here.
+    :ivar state: the CRDT state; modify it only through this class's methods.
     """
 
     def __init__(
@@ -58,14 +58,15 @@ class LocalWrites(ABC):
         else:
             self.state = State(image.standing.context, image.writes)
             self._own = {own.name: own for own in image.standing.own}
-        # A name that was given up is never taken again, also where its successor is settled.
+        # An abandoned name is never reused, even if its successor is settled.
         self._taken_name = next(reversed(self._own), '')
-        # Who may have seen dots under the name of an earlier boot that this store does not know.
+        # Peers that may have seen dots under an earlier boot's name that this store lacks.
         self._unsure = set(config.others) if self._own else set()
-        # Own writes and removals that have not left yet; removals as None.
+        # Local writes and removals not yet sent; removals are None.
         self._said: dict[Dot, Write | None] = {}
         self._heard_level: int | None = None
-        # Own requests to counters, oldest first; keys and ids of those that several have counted.
+        # Local counter requests, oldest first, and the (key, ID) of those counted by several
+        # replicas.
         own = [write for name in self._own for write in self.state.writes_by(name)]
         self._counted = deque((write[3], write[4]) for write in own if write[1] == REQUEST)
         self._doubled: set[tuple[str, bytes]] = set()
@@ -74,11 +75,11 @@ class LocalWrites(ABC):
 
     @abstractmethod
     def _changed_here(self) -> None:
-        """Note that something must be durable before it leaves, and compared soon."""
+        """Mark the state to be persisted before sending, and schedule a digest."""
 
     @property
     def name(self) -> str:
-        """Return the name under which this replica writes; '' while it has none for this boot."""
+        """Return this replica's writer name, or '' if it has none for this boot yet."""
         return '' if self._unsure else self._last_name
 
     @property
@@ -87,17 +88,17 @@ class LocalWrites(ABC):
 
     @property
     def level(self) -> int:
-        """Return the level of the settled history that this replica stands at."""
+        """Return the level of this replica's settled history."""
         return self.state.context.level
 
     def apply(self, operation: Operation, now_ms: int, request_id: str = '') -> bool:
         """
-        Do what a user asks.
+        Apply a user's operation.
 
-        :param now_ms: the robot's clock, milliseconds; may run backward.
+        :param now_ms: the robot's clock in milliseconds; may run backward.
         :param request_id: see `increment`.
-        :returns: False where there was nothing to take away.
-        :raises RefusedError: what cannot be; nothing was done.
+        :returns: False if there was nothing to remove.
+        :raises RefusedError: the operation is invalid; nothing was changed.
         """
         key, content = operation.key, operation.content
         if operation.action is Action.PUT:
@@ -120,14 +121,14 @@ class LocalWrites(ABC):
         """
         Set a last-writer-wins register.
 
-        :param now_ms: the robot's clock, milliseconds; may run backward.
-        :raises RefusedError: a key or value out of bounds, or no room.
+        :param now_ms: the robot's clock in milliseconds; may run backward.
+        :raises RefusedError: the key or value is out of bounds, or the state is full.
         """
         self._check(key, value=value)
         self._write(key, Kind.REGISTER, b'', self._clock.now(now_ms), value)
 
     def assign(self, key: str, value: bytes) -> None:
-        """Set a multi-value register: in the place of all values seen; errors as `put`."""
+        """Set a multi-value register, replacing all seen values; raises like `put`."""
         self._check(key, value=value)
         self._write(key, Kind.MULTI, b'', 0, value)
 
@@ -135,8 +136,7 @@ class LocalWrites(ABC):
         """
         Add an element to an add-wins or a grow-only set.
 
-        An addition is new even where the element is there: it stays whatever removals are under
-        way.
+        Adding an existing element is still a new write, so it survives concurrent removals.
         """
         if kind not in SETS:
             raise RefusedError(f'{kind.name} is no set')
@@ -144,15 +144,15 @@ class LocalWrites(ABC):
         self._write(key, kind, item, 0, b'')
 
     def discard(self, key: str, item: bytes) -> bool:
-        """Take an element out of an add-wins set; returns whether it was there."""
+        """Remove an element from an add-wins set; return whether it was present."""
         self._check(key, item=item)
         return self._take_away(self.state.slot(key, Kind.ADD_SET, item))
 
     def increment(self, key: str, amount: int, request_id: str = '') -> None:
         """
-        Add to a counter; the amount may be negative; errors as `put`.
+        Add a possibly negative amount to a counter; raises like `put`.
 
-        :param request_id: it is counted once for each, whichever replicas are asked; '': each time.
+        :param request_id: each ID is counted once across all replicas; '' disables deduplication.
         """
         request = request_id.encode()
         self._check(key, item=request)
@@ -162,33 +162,33 @@ class LocalWrites(ABC):
         sums, mine = self._added(key, *change)
         if max(sums) > COUNT_MAX:
             raise RefusedError(f'the counter would leave the range of {COUNT_MAX} steps')
-        # The sums of the others stay: only this replica's write takes the place of its last one.
+        # Replace only this replica's previous write; the other replicas' sums remain.
         self._write(key, Kind.COUNTER, b'', 0, pack_sums(*sums), mine)
         if request:
             self._make(key, REQUEST, request, 0, pack_sums(*change), [])
             self._forget_requests()
 
     def _forget_requests(self) -> None:
-        """Keep the newest requests alone."""
+        """Evict all but the newest requests."""
         for _ in range(len(self._counted) - self.config.requests_max):
             dot = self._counted.popleft()
             write = self.state.write_at(*dot)
             if write is None:
                 continue
             if len(self.state.slot(write[0], REQUEST, write[2])) > 1:
-                # Another robot has still to learn from it that it must take its own back.
+                # Keep it: another robot still needs it to detect and revert its duplicate.
                 self._counted.append(dot)
             else:
                 self._take_away([write])
 
     def _look_for_doubled(self, requests: Iterable[tuple[str, bytes]]) -> None:
-        """Note which requests, by key and id, several replicas have counted."""
+        """Record which requests (key, ID) were counted by several replicas."""
         for key, request in requests:
             if len(self.state.slot(key, REQUEST, request)) > 1:
                 self._doubled.add((key, request))
 
     def _take_back(self) -> None:
-        """Take back what this robot has counted, and another one whose name comes first."""
+        """Revert increments that a replica with a smaller name has also counted."""
         doubled, self._doubled = self._doubled, set()
         for key, request in sorted(doubled):
             writes = sorted(self.state.slot(key, REQUEST, request), key=lambda each: each[3])
@@ -197,7 +197,7 @@ class LocalWrites(ABC):
                     continue
                 self._take_away([write])
                 counters = self.state.slot(key, Kind.COUNTER)
-                # Where the counter was removed meanwhile, what was added went with it.
+                # If the counter was removed meanwhile, the increment was removed with it.
                 if any(robot_of(each[3]) == self.config.robot for each in counters):
                     up, down = unpack_sums(write[6])
                     sums, mine = self._added(key, down, up)
@@ -205,7 +205,7 @@ class LocalWrites(ABC):
                     self._make(key, Kind.COUNTER, b'', 0, value, mine)
 
     def _added(self, key: str, up: int, down: int) -> tuple[tuple[int, int], list[Write]]:
-        """Return the sums of this replica with more, and the writes in whose place they come."""
+        """Return this replica's increased sums and the writes that they replace."""
         mine = [w for w in self.state.slot(key, Kind.COUNTER) if w[3] == self.name]
         for write in newest_of_each(mine):
             before = unpack_sums(write[6])
@@ -214,12 +214,12 @@ class LocalWrites(ABC):
 
     def remove(self, key: str) -> bool:
         """
-        Remove all that was seen under a key, or below it where it ends with '/'.
+        Remove everything seen under a key, or below it if it ends with '/'.
 
-        What others write there meanwhile stays. Of a counter that another replica increments
-        meanwhile, all that that replica has added stays.
+        Concurrent writes survive. If another replica concurrently increments a counter, that
+        replica's entire contribution survives.
 
-        :returns: whether there was anything.
+        :returns: whether anything was removed.
         """
         self._check(key)
         keys = [key]
@@ -282,11 +282,11 @@ class LocalWrites(ABC):
         return bool(writes)
 
     def _rename(self) -> str:
-        """Take a new name, one that is newer than all that this robot is known to have borne."""
+        """Create a name that is newer than all known names of this robot."""
         rows, robot = self.state.context.rows, self.config.robot
         boots = [boot_of(writer) + 1 for writer in rows if robot_of(writer) == robot]
         level = max(self.level, self._heard_level or 0)
-        # A peer may have made up names of this robot; none of them leaves no room for another.
+        # Cap the boot number, so that a name forged by a peer cannot exhaust the range.
         boot = min(max([self._boot, *boots]), BOOT_MAX)
         name = replica_id(self.config.robot, level, boot, self._random.getrandbits(63))
         self._own[name] = Own(name, 0, 0)
@@ -296,7 +296,7 @@ class LocalWrites(ABC):
         return name
 
     def _write_again(self, writes: list[Write]) -> None:
-        """Make writes of names that are settled under the name that is in use now."""
+        """Reissue writes of settled names under the current name."""
         newest = {(w[0], w[1], w[2], w[3]): w for w in writes}
         for key, kind, item, _writer, _sequence, time, value in newest.values():
             if kind != Kind.COUNTER:

@@ -1,9 +1,8 @@
 """
-What replicas say to each other. Every message stands for itself: any may be lost, late or repeated.
+Messages between replicas. Each is self-contained and may be lost, delayed or duplicated.
 
-A `Delta` is a state by itself, to be joined. `Digest`, `Pull`, `Dots` and `Pulled` are anti-entropy
-(replica.py). Whatever a peer puts into one is checked here, beyond the bounds of its fields, before
-it is used; `check` says what is wrong.
+A `Delta` is a state to be joined. `Digest`, `Pull`, `Dots` and `Pulled` implement anti-entropy
+(replica.py). `check` validates a peer's message beyond its field bounds before it is used.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ WriterTable = Annotated[
     tuple[Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)], ...], Bounds(length_max=WRITERS_MAX)
 ]
 _Level = Annotated[int, Bounds(maximum=LEVEL_MAX)]
-# place of the writer in the table, first and last sequence number
+# writer's table index, first and last sequence number
 _WireSpan = tuple[
     Annotated[int, Bounds(maximum=WRITERS_MAX)],
     Annotated[int, Bounds(maximum=ALL)],
@@ -43,10 +42,10 @@ HashRange = tuple[
 @value
 class Delta:
     """
-    Some writes, and dots that were seen beside those: what of these is live elsewhere is removed.
+    Writes plus other seen dots; the receiver removes its live writes for those dots.
 
-    :param writers: names of the replicas that the rest names by their place.
-    :param writes: live writes; their dots are seen, whether or not `spans` holds them.
+    :param writers: replica names, which the other fields refer to by index.
+    :param writes: live writes; their dots count as seen even if `spans` omits them.
     :param spans: further dots that were seen.
     """
 
@@ -58,9 +57,9 @@ class Delta:
 @value
 class Digest:
     """
-    How the state of the sender stands; of two equal states both hashes are equal.
+    Summary of the sender's state; equal states have equal hashes.
 
-    :param level: of the settled history.
+    :param level: level of the settled history.
     :param context: hash of the dots that were seen.
     :param content: hash of the live writes.
     """
@@ -73,12 +72,12 @@ class Digest:
 @value
 class Pull:
     """
-    The sender wishes what it lacks.
+    Request for the data that the sender lacks.
 
-    :param number: comes back in what answers it.
-    :param level: of the settled history of the sender.
+    :param number: request number, echoed in the response.
+    :param level: level of the sender's settled history.
     :param writers: see Delta.
-    :param spans: all dots that the sender has seen; 0..0 for a writer of which it saw none.
+    :param spans: all dots that the sender has seen; 0..0 for a writer with none.
     :param buckets: sums of the hashes of the live writes in each bucket, HASH_BYTES each.
     """
 
@@ -92,10 +91,10 @@ class Pull:
 @value
 class Dots:
     """
-    What is live at the sender in buckets where the two differ, so that removals are seen.
+    The sender's live writes in differing buckets, used to detect removals.
 
-    :param level: as of Pull; with `writers` and `spans` the context of the sender.
-    :param buckets: hashes of the live writes in the buckets, or a range of these.
+    :param level: as in Pull; forms the sender's context together with `writers` and `spans`.
+    :param buckets: hashes of the live writes in each bucket, or a range of them.
     """
 
     level: _Level
@@ -107,12 +106,12 @@ class Dots:
 @value
 class Pulled:
     """
-    The end of the answer to a Pull.
+    End of the response to a Pull.
 
-    :param number: of the Pull.
-    :param more: there is more; to be pulled again.
-    :param level: of the sender, where the puller lacks nothing: it has seen all that was settled by
-        then. 0: it lacks something, or did when it pulled.
+    :param number: number of the Pull.
+    :param more: whether more data remains and another pull is needed.
+    :param level: the sender's level if the puller lacked nothing and so has seen everything settled
+        up to it; otherwise 0.
     """
 
     number: int
@@ -125,7 +124,7 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (Delta, Digest, Pull, Dots, Pulled)
 
 
 def check(message: Message) -> str:
-    """Return what is wrong with a message whose fields are within their bounds; '' for nothing."""
+    """Return why a bounds-checked message is invalid, or '' if it is valid."""
     if isinstance(message, (Digest, Pulled)):
         return ''
     writers = message.writers
@@ -159,7 +158,7 @@ def spans_in(writers: tuple[str, ...], spans: WireSpans) -> list[Span]:
 
 
 def tabled(spans: list[Span]) -> tuple[tuple[str, ...], WireSpans]:
-    """Return the table of writers, in order of appearance, and the spans by their places in it."""
+    """Return a writer table in order of appearance, and the spans with table indexes."""
     places: dict[str, int] = {}
     wire = tuple(
         (places.setdefault(writer, len(places)), first, last) for writer, first, last in spans

@@ -1,4 +1,4 @@
-"""What can be asked of the shared state, and what is read from it: plain values."""
+"""Value types for operations on the shared state and for read results."""
 
 from __future__ import annotations
 
@@ -10,24 +10,24 @@ from swarm_consensus.protocols.values import value
 
 
 class Action(IntEnum):
-    """What is done under a key."""
+    """Type of an operation on a key."""
 
     PUT = 1  # set the last-writer-wins register to `content`
     ASSIGN = 2  # set the multi-value register to `content`
-    ADD = 3  # put `content` into the add-wins set
-    DISCARD = 4  # take `content` out of the add-wins set
-    GROW = 5  # put `content` into the grow-only set
+    ADD = 3  # add `content` to the add-wins set
+    DISCARD = 4  # remove `content` from the add-wins set
+    GROW = 5  # add `content` to the grow-only set
     INCREMENT = 6  # add `amount` to the counter
-    REMOVE = 7  # remove all under the key; below it, where it ends with '/'
+    REMOVE = 7  # remove the key's content, or everything below it if it ends with '/'
 
 
 @value
 class Operation:
     """
-    One change.
+    One change to the shared state.
 
     :param content: value or element.
-    :param amount: of INCREMENT; may be negative.
+    :param amount: amount for INCREMENT; may be negative.
     """
 
     action: Action
@@ -39,10 +39,10 @@ class Operation:
 @value
 class Item:
     """
-    The content of a key in one type.
+    A key's content of one type.
 
-    :param values: the value of a register, all concurrent ones of a multi-value register, or the
-        elements of a set, sorted; () for a counter.
+    :param values: a register's value, a multi-value register's concurrent values, or a set's
+        elements, sorted; () for a counter.
     :param count: value of a counter; otherwise 0.
     """
 
@@ -53,12 +53,12 @@ class Item:
 
     @property
     def size(self) -> int:
-        """Return the bytes of its key and values."""
+        """Return the size of the key and values in bytes."""
         return len(self.key) + sum(map(len, self.values))
 
 
 def items_at(state: State, key: str) -> tuple[Item, ...]:
-    """Return what stands under a key, one item for each type; () where nothing does."""
+    """Return a key's content as one item per type, or () if it is empty."""
     return tuple(_item(state, key, kind) for kind in state.kinds_of(key))
 
 
@@ -75,11 +75,12 @@ def page(
     state: State, prefix: str, after: str, count_max: int, bytes_max: int
 ) -> tuple[tuple[Item, ...], bool]:
     """
-    Return the items of the keys that begin so, in their order, and whether there are more.
+    Return a sorted page of items whose keys have a prefix, and whether more follow.
 
-    :param after: only keys above this one.
-    :param count_max: most keys.
-    :param bytes_max: most bytes of keys and values; one key is returned whatever it has.
+    :param after: return only keys after this one.
+    :param count_max: maximum number of keys.
+    :param bytes_max: maximum bytes of keys and values; the first key is returned regardless of
+        size.
     """
     found: list[Item] = []
     keys = size = 0

@@ -1,12 +1,11 @@
 """
 One replica of the shared state: local writes, and anti-entropy with the others.
 
-Writes leave at once, as a delta for everybody, joined to one with all others of the same step. That
-is enough where nothing is lost. For the rest each replica tells the hashes of its state now and
-then (`Digest`). Who finds that its own differ pulls, from one robot at a time: it says what it has
-seen, and is answered with the writes that it lacks, and with the hashes of what is live in buckets
-of keys that differ, by which it finds what was removed. All of an answer that arrives is of use,
-whatever else of it is lost.
+Writes are broadcast immediately, in one delta per step, which suffices if nothing is lost. To
+repair losses, each replica periodically sends hashes of its state (`Digest`). A replica that
+differs pulls from one robot at a time, sending the dots it has seen. It receives the writes it
+lacks, and the live hashes of differing key buckets, which reveal removals. Each part of a response
+is useful even if the rest is lost.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ from swarm_consensus.protocols.crdt.messages import (
 )
 from swarm_consensus.protocols.crdt.settlement import Settlement, settle
 
-# How much more than its own bound a replica takes from peers, who hold the same bound.
+# Multiple of its own size limit that a replica accepts from peers, which have the same limit.
 FOREIGN_FACTOR = 2
 
 
@@ -43,10 +42,10 @@ class Replica(LocalWrites):
     The replica of one robot.
 
     :param boot: incarnation of the robot.
-    :param random: for names and for spreading messages in time.
-    :param image: what was kept; None: the store is new, or lost what it held.
-    :ivar state: to read from; only to be changed by the methods here.
-    :ivar dropped: counts what peers sent and was not taken, by why.
+    :param random: source of name nonces and message jitter.
+    :param image: the stored state; None if the store is new or lost its contents.
+    :ivar state: the CRDT state; modify it only through this class's methods.
+    :ivar dropped: number of rejected peer messages, by reason.
     """
 
     def __init__(
@@ -58,7 +57,7 @@ class Replica(LocalWrites):
         self._next_settlement: Settlement | None = None
         self._lost: list[Write] = []
         self._void: list[Write] = []
-        # What is not durable yet, and when it has to be; own writes have to be before they leave.
+        # Unpersisted changes and their flush deadline; local writes are persisted before sending.
         self._unkept: dict[Dot, Write | None] = {}
         self._standing_changed = False
         self._flush_tick: int | None = None
@@ -66,49 +65,49 @@ class Replica(LocalWrites):
         self._ticks = 0
         self._peers = AntiEntropy(config, random, self.state, self.dropped)
 
-    # -- standing ---------------------------------------------------------------------------------
+    # -- status ------------------------------------------------------------------------------------
 
     @property
     def settlement(self) -> Settlement | None:
-        """Return the record of the level; None at level 0."""
+        """Return the settlement record of the current level; None at level 0."""
         return self._settlement
 
     @property
     def ready(self) -> bool:
         """
-        Return whether writes may begin.
+        Return whether the replica is ready for writes.
 
-        A replica that has no name yet first takes over what the others have, and their level: a
-        write that had seen nothing would stand beside everything. It waits no longer than
-        `listen_ticks` for that; the caller sees to it.
+        An unnamed replica first adopts the peers' state and level, because a write that has seen
+        nothing would be concurrent with everything. It waits at most `listen_ticks`; the caller
+        enforces the wait.
         """
         return bool(self._own) or self._peers.in_step or self._ticks >= self.config.listen_ticks
 
     @property
     def used(self) -> bool:
-        """Return whether anything was ever written, here or by others, as far as this one knows."""
+        """Return whether this replica knows of any write, local or remote."""
         return bool(self.level or self.state.context.rows)
 
     @property
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something could be due by time alone."""
+        """Return the number of ticks (at least 1) until a timer could fire."""
         due = self._peers.idle_ticks(self.used)
         if self._flush_tick is not None:
             due = min(due, self._flush_tick - self._ticks)
         return max(1, due)
 
     def _changed_here(self) -> None:
-        """Note that something must be durable before it leaves, and compared soon."""
+        """Mark the state to be persisted before sending, and schedule a digest."""
         self._must_keep = self._standing_changed = True
         self._peers.changed()
 
-    # -- the others -------------------------------------------------------------------------------
+    # -- peers -------------------------------------------------------------------------------------
 
     def pass_time(self, ticks: int) -> bool:
         """
-        Let several ticks pass: the same as so many calls of `tick`, for less.
+        Advance time by several ticks; a faster equivalent of repeated `tick` calls.
 
-        :returns: whether that may have effects.
+        :returns: whether effects may be pending.
         """
         if self.used or self._peers.busy:
             for _ in range(ticks):
@@ -119,23 +118,23 @@ class Replica(LocalWrites):
         return self._flush_tick is not None
 
     def tick(self) -> None:
-        """Let a tick pass."""
+        """Advance time by one tick."""
         self._ticks += 1
         self._peers.tick(self.used)
 
     def look_around(self) -> None:
-        """Compare with the others soon: somebody has come back, or this robot has."""
+        """Schedule a digest soon, because a peer or this robot has reconnected."""
         self._peers.changed()
 
     def heard_level(self, level: int) -> None:
-        """Note at which level others stand, before this replica takes part."""
+        """Record the peers' level before this replica starts writing."""
         self._heard_level = max(level, self._heard_level or 0)
 
     def receive(self, sender: str, message: Message, now_ms: int) -> None:
         """
-        Take in a message of a peer; whatever is wrong with it is counted.
+        Process a peer's message; invalid ones are counted and dropped.
 
-        :param now_ms: the robot's clock, milliseconds; may run backward.
+        :param now_ms: the robot's clock in milliseconds; may run backward.
         """
         problem = check(message)
         if problem:
@@ -145,7 +144,7 @@ class Replica(LocalWrites):
         elif isinstance(message, Digest):
             self.heard_level(message.level)
             if self._peers.compare(sender, message):
-                # All that this one has made is known there.
+                # The peer has seen all of this replica's writes.
                 for name, own in self._own.items():
                     self._note_heard(name, own.last)
                 self._is_known_there(sender)
@@ -196,7 +195,7 @@ class Replica(LocalWrites):
                 self._check_own()
 
     def _grown(self) -> None:
-        """Note that something came from others, which will be durable by and by."""
+        """Schedule a deferred flush after receiving remote changes."""
         self._standing_changed = True
         if self._flush_tick is None:
             self._flush_tick = self._ticks + self.config.flush_ticks
@@ -204,23 +203,23 @@ class Replica(LocalWrites):
 
     def _check_own(self) -> None:
         """
-        Take a new name where somebody has seen dots under this one that were not made here.
+        Take a new name if a peer has seen dots under this one that were not created here.
 
-        The store was put back to what it was before, or the name was settled, or somebody lies;
-        another write under it could be taken for one that was made already.
+        The store was restored from an older copy, the name was settled, or a peer is faulty.
+        Another write under this name could be mistaken for an existing one.
         """
         if self._is_ahead(self.state.context):
             self._rename()
 
     def _is_ahead(self, context: Context) -> bool:
-        """Return whether dots were seen under the last name that are none of this store."""
+        """Return whether the context has dots under the last name that this store lacks."""
         name = self._last_name
         own = self._own.get(name)
         return own is not None and (context.rows.get(name, 0) > own.last or name in context.gaps)
 
     def _is_known_there(self, sender: str) -> None:
-        """Note that a robot knows no more of this one than this store does."""
-        # Before, what an earlier boot had said could still be on its way there.
+        """Record that a peer has no dots of this robot beyond those in the store."""
+        # Wait for listen_ticks, since an earlier boot's messages may still be in flight.
         if self._unsure and self._ticks >= self.config.listen_ticks:
             self._unsure.discard(sender)
 
@@ -228,9 +227,9 @@ class Replica(LocalWrites):
 
     def propose(self, is_gone: Callable[[str], bool]) -> Settlement | None:
         """
-        Return the record by which the next level could be reached; None: nothing to settle.
+        Return the settlement for the next level, or None if there is nothing to settle.
 
-        :param is_gone: whether a robot is gone.
+        :param is_gone: returns whether a robot has departed.
         """
         if not self.used:
             return None
@@ -238,7 +237,7 @@ class Replica(LocalWrites):
         return settle(self.state.context, self._settlement, name, is_gone)
 
     def settled(self, settlement: Settlement) -> None:
-        """Hear the record of a level from who holds them apart; older ones are passed over."""
+        """Process an agreed settlement record; older ones are ignored."""
         newest = self._next_settlement
         if settlement.level <= self.level or (
             newest is not None and settlement.level <= newest.level
@@ -258,7 +257,7 @@ class Replica(LocalWrites):
             self._adopt(settlement)
 
     def _adopt(self, settlement: Settlement) -> None:
-        """Take a level over: forget the settled replicas, and write again what was void of ours."""
+        """Adopt a level: prune the settled replicas and reissue our voided writes."""
         context = self.state.context
         again: list[Write] = []
         gone: list[Write] = []
@@ -283,7 +282,7 @@ class Replica(LocalWrites):
         self.state.remove(gone)
         for name in [name for name in self._own if settlement.settles(name)]:
             del self._own[name]
-        # What was void or lost has left the state, and so it must not leave for the others.
+        # Voided and lost writes were removed from the state, so do not send them.
         for write in gone:
             self._said.pop((write[3], write[4]), None)
         self._settlement, self._next_settlement = settlement, None
@@ -293,7 +292,7 @@ class Replica(LocalWrites):
     # -- effects ----------------------------------------------------------------------------------
 
     def take_effects(self) -> Effects | None:
-        """Return what is to be done now; None: nothing."""
+        """Return the pending effects, or None if there are none."""
         self._try_to_adopt()
         if self._doubled and self.ready:
             self._take_back()
@@ -331,7 +330,7 @@ class Replica(LocalWrites):
         return Standing(tuple(self._own.values()), context.level, writers, spans, self._settlement)
 
     def image(self) -> Image:
-        """Return all that a store would hold of this replica."""
+        """Return the replica's complete persistent state."""
         return Image(self._standing(), tuple(self.state.writes()))
 
 

@@ -1,33 +1,33 @@
 """
-How replicas that are gone are forgotten, and what becomes of one that comes back.
+Pruning of departed replicas, and handling of those that return.
 
-A context would grow by a row with every replica that ever was. So now and then the history of those
-that are gone is *settled*: one record, the same for the whole swarm, says which replicas go on and
-what the last dot of each of the others is. Behind it the swarm stands at the next *level*. There,
-every dot of a replica whose name was made at a lower level and which has no row counts as seen.
-The rows of the settled replicas are dropped; what they wrote stays, until somebody removes it.
+Without pruning, a context would keep a row for every replica that ever existed. The history of
+departed replicas is therefore periodically *settled*: one swarm-wide record lists the replicas that
+continue and the last dot of each of the others. The swarm then moves to the next *level*, where all
+dots of a replica count as seen if its name is from a lower level and it has no row. The settled
+replicas' rows are dropped; their writes remain until removed.
 
-The rule, and what it rests on:
+Rules and assumptions:
 
-1. There is one record for each level. Who holds the records apart is the caller's part: the runtime
-   has them committed in the replicated log. Partitions can therefore not settle each other; where
-   there is no quorum nobody is forgotten, and everything else goes on.
-2. A replica takes a level over only when it has the record and has seen all that it settles: it
-   knows so by its own rows, or a peer that stands at that level has said that it lacks nothing.
-3. A dot behind the last one that the record names is void, everywhere. The robot that wrote it
-   and comes back takes a new name, writes again what was void, and nothing is lost, doubled or
-   resurrected: the record says exactly where it was cut off. Only a removal of a void write, of
-   which its author has not heard by then, does not hold.
-4. Records name the last dots of the newest RETIRED_MAX settled replicas. A robot that stays away
-   for so long that it is no longer among them cannot know which of its last writes the others had
-   seen and removed. It does not write them again: it reports them (`Effects.lost`). What the others
-   had acknowledged is not among these, and a robot that had nothing unheard loses nothing.
+1. There is one record per level. The caller must ensure this; the runtime commits the records to
+   the replicated log. Partitions therefore cannot settle each other. Without a quorum no replica is
+   pruned, but everything else keeps working.
+2. A replica adopts a level only when it has the record and has seen everything that the record
+   settles, as shown by its own rows or confirmed by a peer at that level.
+3. Any dot after the last one in the record is void everywhere. If its robot returns, it takes a new
+   name and reissues the void writes. Nothing is lost, duplicated or resurrected, because the record
+   gives the exact cutoff. The one exception is the removal of a void write, which is undone if the
+   author has not received it by then.
+4. Records list the last dots of the newest RETIRED_MAX settled replicas. A robot that is away long
+   enough to drop off this list cannot know which of its last writes the others saw and removed. It
+   reports them (`Effects.lost`) instead of reissuing them. Acknowledged writes are not affected, so
+   a robot with no unacknowledged writes loses nothing.
 
-A counter keeps what settled replicas added to it, one write each, until it is removed: to hand a
-sum over to another replica exactly once would take an agreement for each counter.
+A counter keeps one write per settled replica until it is removed, because transferring a sum to
+another replica exactly once would need an agreement per counter.
 
-Akka's Distributed Data prunes by moving the entries of a removed node under markers that live for a
-time; a node that is away for longer resurrects them. Here levels take the place of the time.
+Akka's Distributed Data prunes by moving a removed node's entries under markers that expire, so a
+node that is away for longer resurrects them. This design uses levels instead of expiry times.
 """
 
 from __future__ import annotations
@@ -60,12 +60,12 @@ _Retired = tuple[
 @value
 class Settlement:
     """
-    The record of one level.
+    The settlement record of one level.
 
-    :param level: that is reached by it.
-    :param kept: replicas of lower levels that go on, sorted.
-    :param retired: the settled replicas that are still named, newest level last.
-    :param retired_from: every replica that was settled at this level or a later one is named.
+    :param level: level that this record establishes.
+    :param kept: replicas from lower levels that continue, sorted.
+    :param retired: settled replicas that are still listed, newest level last.
+    :param retired_from: level from which all settled replicas are listed.
     """
 
     level: Annotated[int, Bounds(minimum=1, maximum=LEVEL_MAX)]
@@ -74,7 +74,7 @@ class Settlement:
     retired_from: Annotated[int, Bounds(minimum=1, maximum=LEVEL_MAX)]
 
     def problem(self) -> str:
-        """Return what is wrong in one that a peer or the log told; '' for nothing."""
+        """Return why a record from a peer or the log is invalid, or '' if it is valid."""
         names = (*self.kept, *(name for name, _, _ in self.retired))
         if not all(map(is_replica_id, names)) or len(set(names)) != len(names):
             return 'SETTLEMENT_NAMES'
@@ -85,23 +85,24 @@ class Settlement:
         return ''
 
     def settles(self, writer: str) -> bool:
-        """Return whether a replica is settled by this record or one before it."""
+        """Return whether this or an earlier record settles a replica."""
         return level_of(writer) < self.level and writer not in self.kept
 
     def final(self, writer: str) -> int | None:
         """
-        Return the last dot of a replica that `settles` names; None: it is no longer known.
+        Return the last dot of a settled replica, or None if it is no longer known.
 
-        A replica that no record names was never heard of by those who settled it: 0.
+        Returns 0 for a replica that no record lists, because the settling robots never saw it.
         """
         for name, sequence, _ in self.retired:
             if name == writer:
                 return sequence
-        # It was settled at some level behind that of its name, and those are all named here.
+        # It was settled above its name's level; if all those levels are listed, none of its dots
+        # were seen.
         return 0 if level_of(writer) + 1 >= self.retired_from else None
 
     def joins(self, context: Context) -> bool:
-        """Return whether a replica knows by its own rows that it has seen all that this settles."""
+        """Return whether a context's rows prove that it has seen everything this settles."""
         return context.level == self.level - 1 and all(
             context.rows.get(name, 0) >= sequence
             for name, sequence, level in self.retired
@@ -127,14 +128,14 @@ def settle(
     context: Context, before: Settlement | None, proposer: str, is_gone: Callable[[str], bool]
 ) -> Settlement | None:
     """
-    Return the record of the next level, by what one replica has seen; None: nothing to settle.
+    Build the next level's record from a context, or None if there is nothing to settle.
 
-    Dots of a settled replica that others have seen and this one has not become void, so a caller
-    waits until the replicas that are gone have been quiet for a while.
+    A settled replica's dots become void if this replica has not seen them, even if others have. The
+    caller should therefore wait until departed replicas have been quiet for a while.
 
-    :param before: the record of the level of this replica; None at level 0.
-    :param proposer: name of this replica; it is kept.
-    :param is_gone: whether the robot of a replica is gone; no need to be right for safety.
+    :param before: record of this replica's current level; None at level 0.
+    :param proposer: name of this replica, which is never settled.
+    :param is_gone: returns whether a replica's robot has departed; mistakes do not affect safety.
     """
     old = superseded(context)
     gone = {
@@ -146,7 +147,7 @@ def settle(
     }
     if not gone:
         return None
-    # So few at once that all of them are named.
+    # Settle no more replicas than one record can list.
     names = sorted(gone)[:RETIRED_MAX]
     kept = tuple(sorted((context.rows.keys() | {proposer}) - set(names)))
     if len(kept) > KEPT_MAX:
@@ -159,12 +160,12 @@ def settle(
 def _retired(
     before: Settlement | None, gone: Mapping[str, int], level: int
 ) -> tuple[tuple[tuple[str, int, int], ...], int]:
-    """Return the replicas to name, and from which level on all are named."""
+    """Return the replicas to list, and the level from which the list is complete."""
     named = [] if before is None else list(before.retired)
     retired_from = 1 if before is None else before.retired_from
     room = RETIRED_MAX - len(gone)
     while len(named) > room:
-        # A level goes as a whole, or it could not be said what is named.
+        # Drop whole levels, so that `retired_from` describes the list exactly.
         oldest = named[0][2]
         named = [each for each in named if each[2] != oldest]
         retired_from = oldest + 1

@@ -1,14 +1,14 @@
 """
-The state of one replica: live writes and the causal context, and how two of them are joined.
+The state of one replica (live writes and causal context) and its join operation.
 
-One observed-remove map holds everything (kinds.py). In terms of the causal framework of Almeida,
-Shoker and Baquero (2018, section 7) it is a dot store with one causal context for all of it: of
-each write only the dot is looked at, so one join serves all types. A write is live in a join where
-it is live on both sides, or live on one and not seen by the other.
+One observed-remove map holds everything (kinds.py). In the causal framework of Almeida, Shoker and
+Baquero (2018, section 7), it is a dot store with a single causal context. The join looks only at
+dots, so it serves all types. A write survives a join if it is live on both sides, or live on one
+and unseen by the other.
 
 Deltas are minimal in the sense of Enes, Almeida, Baquero and Leitao: 'Efficient synchronization of
-state-based CRDTs', ICDE 2019: the dots of a context decompose a state, and `missing` joins just
-those that the receiver has not seen (their section 4), in pieces that are deltas themselves.
+state-based CRDTs', ICDE 2019. The dots of a context decompose a state, and `missing` joins only
+those that the receiver has not seen (their section 4), in pieces that are themselves deltas.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from swarm_consensus.protocols.crdt.deltas import Piece
 from swarm_consensus.protocols.crdt.kinds import REQUEST, Kind, Write
 from swarm_consensus.protocols.crdt.messages import BUCKETS, HASH_BYTES, Delta, HashRange, tabled
 
-# What a write takes in memory beside key, element and value, about.
+# Approximate memory used by a write, excluding its key, element and value.
 WRITE_OVERHEAD_BYTES = 400
 
-# Key, type and element: what a write takes the place of others at.
+# Key, type and element: the slot in which a write replaces others.
 Place = tuple[str, int, bytes]
 _Slot = tuple[int, bytes]
 _HEAD = struct.Struct('>HBHQQI')
@@ -41,8 +41,8 @@ class State:
     """
     Live writes and the dots that were seen.
 
-    :ivar context: the dots that were seen; those of live writes always are.
-    :ivar size: bytes of memory of the live writes, about.
+    :ivar context: the dots that were seen, which include those of all live writes.
+    :ivar size: approximate memory used by the live writes, in bytes.
     """
 
     def __init__(self, context: Context | None = None, writes: Iterable[Write] = ()) -> None:
@@ -52,10 +52,9 @@ class State:
         self._keys: dict[str, dict[_Slot, list[Write]]] = {}
         self._news: dict[Dot, Write | None] = {}
         self._touched: dict[str, None] = {}
-        # The keys, sorted; None: some came or went since that was asked.
+        # Cache of the sorted keys; None after keys are added or removed.
         self._sorted: list[str] | None = None
-        # Places whose hashes are out of date; hashes of the writes at the others; the places of
-        # each bucket, and the sum of the hashes of its writes.
+        # Slots with stale hashes, write hashes by slot, and each bucket's slots and hash sum.
         self._stale: set[Place] = set()
         self._hashes: dict[Place, tuple[int, ...]] = {}
         self._buckets: list[set[Place]] = [set() for _ in range(BUCKETS)]
@@ -73,17 +72,17 @@ class State:
         return sum(map(len, self._live.values()))
 
     def keys(self) -> list[str]:
-        """Return the keys under which something is live, sorted."""
+        """Return the sorted keys that have live writes."""
         return list(self.keys_from(''))
 
     def keys_from(self, first: str) -> Iterator[str]:
-        """Give the keys from one on, sorted; the state must not change meanwhile."""
+        """Yield the sorted keys from `first` on; the state must not change meanwhile."""
         if self._sorted is None:
             self._sorted = sorted(self._keys)
         return itertools.islice(self._sorted, bisect_left(self._sorted, first), None)
 
     def writes_of(self, key: str, kind: int) -> list[Write]:
-        """Return the live writes of one type under a key, in no order."""
+        """Return a key's live writes of one type, in arbitrary order."""
         return [
             write
             for (each, _), writes in self._keys.get(key, {}).items()
@@ -92,7 +91,7 @@ class State:
         ]
 
     def writes_under(self, key: str) -> list[Write]:
-        """Return all live writes under a key, in no order."""
+        """Return all live writes of a key, in arbitrary order."""
         return [write for writes in self._keys.get(key, {}).values() for write in writes]
 
     def slot(self, key: str, kind: int, item: bytes = b'') -> list[Write]:
@@ -100,24 +99,24 @@ class State:
         return list(self._keys.get(key, {}).get((kind, item), ()))
 
     def kinds_of(self, key: str) -> list[Kind]:
-        """Return the types that users see something of under a key, sorted."""
+        """Return the user-visible types stored under a key, sorted."""
         kinds = {kind for kind, _ in self._keys.get(key, {})} - {REQUEST}
         return [Kind(kind) for kind in sorted(kinds)]
 
     def write_at(self, writer: str, sequence: int) -> Write | None:
-        """Return the live write of a dot; None: there is none."""
+        """Return the live write of a dot, or None if there is none."""
         return self._live.get(writer, {}).get(sequence)
 
     def writes_by(self, writer: str) -> list[Write]:
-        """Return the live writes of a replica, in the order in which they were made."""
+        """Return a replica's live writes in creation order."""
         return [write for _, write in sorted(self._live.get(writer, {}).items())]
 
     def writers(self) -> list[str]:
-        """Return the replicas of which something is live, sorted."""
+        """Return the sorted replicas that have live writes."""
         return sorted(self._live)
 
     def writes(self) -> Iterator[Write]:
-        """Give all live writes by key, type, element and dot."""
+        """Yield all live writes, sorted by key, type, element and dot."""
         for key in sorted(self._keys):
             for _, writes in sorted(self._keys[key].items()):
                 yield from sorted(writes, key=_dot)
@@ -134,7 +133,7 @@ class State:
         value: bytes,
         replaced: Iterable[Write],
     ) -> Write:
-        """Write under the next dot of the writer, in the place of some live writes."""
+        """Add a write with the writer's next dot, replacing the given live writes."""
         sequence = self.context.rows.get(writer, 0) + 1
         self.context.add(writer, sequence, sequence)
         write = (key, kind, item, writer, sequence, time, value)
@@ -144,22 +143,22 @@ class State:
         return write
 
     def remove(self, writes: Iterable[Write]) -> None:
-        """Take live writes away; their dots stay seen, and no other write is."""
+        """Remove live writes; their dots remain seen and no new dot is created."""
         for write in writes:
             self._remove(write)
 
     def join(self, delta: Delta) -> bool:
         """
-        Join a delta that was checked, and say whether it brought anything.
+        Join a validated delta and return whether it changed anything.
 
-        Commutative, associative and idempotent: what two replicas hold depends on which deltas
-        they have joined alone.
+        The join is commutative, associative and idempotent, so a replica's state depends only on
+        the set of deltas it has joined.
         """
         writers, context = delta.writers, self.context
         before = len(self._news)
         grown = self._join_writes(delta)
         if delta.spans:
-            # Behind the writes, so that what takes the place of another finds it in its place.
+            # Remove after inserting, so that a replacing write finds its slot still present.
             self._remove_seen(delta)
         for place, first, last in delta.spans:
             if not context.covers(writers[place], first, last):
@@ -185,7 +184,7 @@ class State:
         return grown
 
     def _remove_seen(self, delta: Delta) -> None:
-        """Take away what is live here, seen there and not live there."""
+        """Remove the live writes that the delta has seen but does not contain."""
         live = self._live
         there: set[Dot] | None = None
         for place, first, last in delta.spans:
@@ -250,15 +249,15 @@ class State:
         self._touched[key] = None
         self._stale.add((key, kind, item))
 
-    # -- what happened ----------------------------------------------------------------------------
+    # -- change tracking ---------------------------------------------------------------------------
 
     def take_news(self) -> dict[Dot, Write | None]:
-        """Return what became of dots since the last call: the live write, or None where it went."""
+        """Return the dots changed since the last call, each with its write or None if removed."""
         news, self._news = self._news, {}
         return news
 
     def take_touched(self) -> dict[str, None]:
-        """Return the keys under which something changed since the last call, in order."""
+        """Return the keys changed since the last call, in order."""
         touched, self._touched = self._touched, {}
         return touched
 
@@ -266,13 +265,13 @@ class State:
 
     def missing(self, other: Context, bytes_max: int) -> Iterator[Delta]:
         """
-        Give what a replica lacks that has seen `other`, and nothing else, in pieces.
+        Yield exactly the data that a replica with the context `other` lacks, in pieces.
 
-        Each piece is a delta by itself. Together they hold every dot that was seen here and not
-        there, but of settled writers those of live writes alone; what was removed here and is live
-        there is not among it (`hashes_in`).
+        Each piece is a self-contained delta. Together they hold every dot seen here but not in
+        `other`; for settled writers, only the dots of live writes. Local removals of writes that
+        are live at the peer are not included (see `hashes_in`).
 
-        :param bytes_max: of a piece on the wire, about; a single write may be larger.
+        :param bytes_max: approximate maximum wire size of a piece; a single write may be larger.
         """
         writers = self.context.rows.keys() | self._live.keys()
         piece = Piece(bytes_max)
@@ -280,8 +279,8 @@ class State:
             if writer in self.context.rows:
                 spans = self.context.missing(writer, other)
             else:
-                # Of a settled writer all counts as seen here, also what was void. One that stands
-                # at a lower level must not take that over: it would seem to have been removed.
+                # All dots of a settled writer count as seen here, including void ones. Send only
+                # the live ones, or a peer at a lower level would treat the rest as removed.
                 found = sorted(self._live[writer])
                 spans = [(n, n) for n in found if not other.contains(writer, n)]
             if not spans:
@@ -298,7 +297,7 @@ class State:
                 while place < len(ordered) and ordered[place] <= last:
                     write = here[ordered[place]]
                     if not piece.has_room(write):
-                        # A piece says of its own dots alone that they were seen.
+                        # A piece must mark only its own dots as seen.
                         if first < write[4]:
                             piece.add_span(writer, first, write[4] - 1)
                             first = write[4]
@@ -332,7 +331,7 @@ class State:
         return sorted(each for place in self._buckets[bucket] for each in self._hashes[place])
 
     def not_in(self, told: HashRange) -> list[Write]:
-        """Return the live writes of a bucket (or a range of it) whose hashes were not told."""
+        """Return the live writes in a bucket range whose hashes the peer did not list."""
         self._refresh()
         bucket, lowest, highest, hashes = told
         there = {
@@ -347,7 +346,7 @@ class State:
         ]
 
     def _refresh(self) -> None:
-        """Bring the hashes up to date; a place that was written often meanwhile is hashed once."""
+        """Recompute the stale hashes, once per slot however often it was written."""
         if not self._stale:
             return
         mask = (1 << 8 * HASH_BYTES) - 1
@@ -370,14 +369,14 @@ class State:
         return _SUMS.pack(*self._sums)
 
     def encode(self) -> bytes:
-        """Return the canonical form: equal states give equal bytes, and others do not."""
+        """Return the canonical encoding, which is equal exactly for equal states."""
         parts = [_context_bytes(self.context)]
         parts += [_write_bytes(write) for write in self.writes()]
         return b''.join(parts)
 
 
 def size_of(writes: Iterable[Write]) -> int:
-    """Return what writes take in memory, about."""
+    """Return the approximate memory used by the writes."""
     return sum(len(w[0]) + len(w[2]) + len(w[6]) + WRITE_OVERHEAD_BYTES for w in writes)
 
 
@@ -394,7 +393,7 @@ def whole(state: State) -> Delta:
 
 
 def bucket_of(place: Place) -> int:
-    """Return the bucket in which a register, a counter or an element of a set is compared."""
+    """Return the comparison bucket of a register, counter or set element."""
     key, kind, item = place
     return (zlib.crc32(item, zlib.crc32(key.encode())) + kind) % BUCKETS
 

@@ -1,8 +1,7 @@
 """
-The event log: streams of records, in order, that anybody reads from any point.
+The event log: ordered streams of records that can be read from any offset.
 
-A stream gives each record an offset, from 0 on, and never gives one twice. `producers` sees to it
-that a record that is sent again counts once, `chunks` and `segments` turn records into the bytes of
-MCAP files and back, so that Foxglove and `ros2 bag` read them. Nothing here touches a file: that is
-the room `event_log/`.
+A stream assigns each record a unique offset, starting at 0. `producers` deduplicates resent
+records. `chunks` and `segments` convert records to and from MCAP bytes, so that Foxglove and `ros2
+bag` can read them. File I/O is in the `event_log/` package.
 """

@@ -1,7 +1,7 @@
 """
-Batches: parts of a stream on their way to another robot.
+Batches: parts of a stream serialized for transfer to another robot.
 
-A batch has the form of a segment with one chunk, whose checksums go with it.
+A batch is encoded as a segment with one chunk, including its checksums.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from swarm_consensus.protocols.values import value
 
 
 class BatchError(ValueError):
-    """What came is no batch."""
+    """The received data is not a valid batch."""
 
 
 @value
@@ -26,11 +26,11 @@ class Batch:
     """
     A part of a stream.
 
-    :param first: offset at which it begins. What was before it and did not come is gone.
-    :param end: offset behind it. What has no record between the two was compacted.
-    :param records: at least one.
-    :param runs: who wrote them.
-    :param before: who wrote before, where it begins with a segment.
+    :param first: start offset. Earlier records that were not received no longer exist.
+    :param end: end offset (exclusive). Offsets in the range without a record were compacted.
+    :param records: the records; at least one.
+    :param runs: producer runs of the records.
+    :param before: earlier producer runs, if the batch starts a segment.
     """
 
     first: int
@@ -41,13 +41,13 @@ class Batch:
 
 
 def checksum_of(record: Record) -> int:
-    """Return by what a record is known to be the same at two robots; never 0."""
+    """Return the non-zero checksum used to compare a record between robots."""
     head = struct.pack('<QQQ', record.offset, record.time_ns, record.published_ns)
     return zlib.crc32(record.data, zlib.crc32(record.key.encode(), zlib.crc32(head))) or 1
 
 
 def runs_from(runs: list[Run], offset: int) -> list[Run]:
-    """Return what of some runs is from an offset on."""
+    """Return the runs trimmed to start at an offset."""
     found = []
     for run in runs:
         past = max(0, offset - run.offset)
@@ -57,7 +57,7 @@ def runs_from(runs: list[Run], offset: int) -> list[Run]:
 
 
 def encode(batch: Batch, stream: str) -> bytes:
-    """Return the bytes of a batch."""
+    """Serialize a batch."""
     head = segments.begin(Origin(0, batch.first, batch.end, 0, batch.before), stream, '')
     new = list(dict.fromkeys([record.channel for record in batch.records]))
     numbers = {channel: place + 1 for place, channel in enumerate(new)}
@@ -67,9 +67,9 @@ def encode(batch: Batch, stream: str) -> bytes:
 
 def decode(data: bytes) -> Batch:
     """
-    Return the batch in some bytes.
+    Deserialize a batch.
 
-    :raises BatchError: there is none, or it is damaged.
+    :raises BatchError: the data is not a batch or is corrupt.
     """
     try:
         batch = _decoded(data)

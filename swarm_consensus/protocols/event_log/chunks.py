@@ -1,10 +1,9 @@
 """
-Chunks: the records that one write brings, in one chunk of MCAP with one checksum.
+Chunks: the records of one write, stored as one MCAP chunk with one checksum.
 
-Ahead of the messages, in a record that other readers pass over, stands what MCAP has no place for:
-the offsets, the keys, and who wrote. So a chunk is there wholly or not at all. It also says where
-it stands in the file. So it is found again behind damage, and a copy of it within the data of a
-message is not taken for it.
+A private record before the messages, which other readers skip, holds what MCAP cannot: offsets,
+keys and producers. A chunk is therefore atomic. It also stores its own file position, so it can be
+found after corrupt data, and a copy inside a message payload is not mistaken for it.
 """
 
 from __future__ import annotations
@@ -22,11 +21,11 @@ from swarm_consensus.protocols.event_log.records import Channel, Record
 from swarm_consensus.protocols.values import value
 
 MARK = b'\x9e\xc3swarm\x01'
-# Of records whose channel stood in a chunk that is damaged, in a file that has no index yet.
+# Fallback for records whose channel was defined in a corrupt chunk of an unindexed file.
 UNKNOWN = Channel('')
 # Opcode, length, first and last time, size, checksum, no compression, size. Then our record:
-# opcode, length, mark, epoch, place in the file, first and last offset, numbers of messages,
-# channels and runs, and whether there are keys.
+# opcode, length, mark, epoch, file position, first and last offset, counts of messages, channels
+# and runs, and a has-keys flag.
 _HEAD = struct.Struct('<BQQQQIIQBQ8sIQQQIHHB')
 _CHUNK_HEAD = 49
 _MARK_AT = 58
@@ -39,22 +38,21 @@ _MESSAGE_HEAD = 22
 _INDEX = struct.Struct('<BQHI')
 _CHUNK = struct.Struct('<BQQQQIIQ')
 _SEQUENCE = 0xFFFFFFFF
-# Of each message of the index: its time and place.
+# Size of a message index entry: timestamp and position.
 _PLACE_BYTES = 16
 
 
 @value
 class Chunk:
     """
-    Where a chunk is, and what is in it.
+    Location and summary of a chunk.
 
-    :param at: place in the file.
-    :param size: with the index of its messages, which follows it.
-    :param epoch: the opening of the stream in which it was written.
-    :param first: first offset for which it stands; what has no record between it and `last` was
-        compacted.
-    :param last: last one.
-    :param latest_ns: newest time of its records.
+    :param at: position in the file.
+    :param size: size in bytes, including the message index that follows.
+    :param epoch: identifies the opening of the stream during which the chunk was written.
+    :param first: first offset covered; offsets up to `last` without a record were compacted.
+    :param last: last offset covered.
+    :param latest_ns: newest timestamp of the records.
     """
 
     at: int
@@ -67,7 +65,7 @@ class Chunk:
 
     @property
     def end(self) -> int:
-        """Return the place behind it."""
+        """Return the file position after the chunk."""
         return self.at + self.size
 
 
@@ -81,14 +79,14 @@ def encode(
     span: tuple[int, int] | None = None,
 ) -> bytes:
     """
-    Return a chunk with the index of its messages.
+    Encode a chunk and its message index.
 
-    :param records: in the order of their offsets; at least one.
-    :param at: place in the file.
-    :param numbers: of all channels in the file.
-    :param new: those channels that no chunk before has described.
-    :param runs: who wrote them.
-    :param span: first and last offset for which it stands; None: those of the records.
+    :param records: at least one record, sorted by offset.
+    :param at: position in the file.
+    :param numbers: IDs of all channels in the file.
+    :param new: channels that no earlier chunk has defined.
+    :param runs: producer runs of the records.
+    :param span: first and last offset covered; None uses those of the records.
     """
     first, last = span or (records[0].offset, records[-1].offset)
     parts = [mcap.schema(numbers[each], each) + mcap.channel(numbers[each], each) for each in new]
@@ -145,9 +143,9 @@ def _keys_of(records: Sequence[Record]) -> bytes:
 
 def chunk_at(data: bytes, at: int, place: int) -> Chunk | None:
     """
-    Return the chunk at a place of some data; None: there is none, or not wholly, or it is damaged.
+    Return the chunk at index `at`, or None if it is missing, truncated or corrupt.
 
-    :param place: where it should stand in the file.
+    :param place: expected position of the chunk in the file.
     """
     if len(data) - at < _HEAD.size:
         return None
@@ -168,9 +166,9 @@ def chunk_at(data: bytes, at: int, place: int) -> Chunk | None:
 
 def find(data: bytes, at: int, begin: int) -> Chunk | None:
     """
-    Return the next whole chunk from a place on; None: there is none.
+    Return the next intact chunk from `at` on, or None if there is none.
 
-    :param begin: place in the file of the first of the data.
+    :param begin: file position of the first byte of `data`.
     """
     while (mark := data.find(MARK, at + _MARK_AT)) >= 0:
         at = mark - _MARK_AT
@@ -182,13 +180,13 @@ def find(data: bytes, at: int, begin: int) -> Chunk | None:
 
 
 def _contents(data: bytes, at: int) -> tuple[int, int, int, int, bool]:
-    """Return the place of the first run, and first offset, messages, runs and whether keys."""
+    """Return the first run's position, first offset, message and run counts, and key flag."""
     _, _, _, first, _, count, _, runs, keys = _CONTENTS.unpack_from(data, at + _MARK_AT)
     return at + _MARK_AT + _CONTENTS_HEAD, first, count, runs, bool(keys)
 
 
 def runs_of(data: bytes, at: int) -> list[Run]:
-    """Return who wrote the records of a whole chunk."""
+    """Return the producer runs of an intact chunk."""
     place, first, _, count, _ = _contents(data, at)
     found = []
     for _ in range(count):
@@ -200,17 +198,17 @@ def runs_of(data: bytes, at: int) -> list[Run]:
 
 
 def define(data: bytes, at: int, definitions: Definitions) -> None:
-    """Take in the channels that a whole chunk describes."""
+    """Add the channels that an intact chunk defines to `definitions`."""
     size = mcap.PREFIX.unpack_from(data, at + _CHUNK_HEAD)[1]
     definitions.read(data, at + _CHUNK_HEAD + mcap.PREFIX.size + size, len(data))
 
 
 def decode(data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0) -> list[Record]:
     """
-    Return the records of a whole chunk.
+    Return the records of an intact chunk.
 
-    :param channels: all that the file has described up to there.
-    :param begin: offset of the first record that is wanted.
+    :param channels: all channels defined in the file up to this chunk.
+    :param begin: offset of the first record to return.
     """
     place, first, count, runs, has_keys = _contents(data, at)
     for _ in range(runs):

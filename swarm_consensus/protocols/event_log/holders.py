@@ -1,4 +1,4 @@
-"""Which robots hold a stream: each robot finds the same, and asks nobody."""
+"""Deterministic placement of stream copies, computed locally by each robot."""
 
 from __future__ import annotations
 
@@ -11,12 +11,12 @@ from swarm_consensus.protocols.values import value
 @value
 class SwarmView:
     """
-    The swarm as a robot sees it.
+    One robot's view of the swarm.
 
     :param members: robots that may hold copies.
-    :param heard: other robots that are there.
-    :param shared: all robots know the messages about copies.
-    :param has_quorum: this robot hears a leader, or leads.
+    :param heard: other robots that are reachable.
+    :param shared: whether all robots support the stream replication messages.
+    :param has_quorum: whether this robot is the leader or is in contact with one.
     """
 
     members: tuple[str, ...] = ()
@@ -27,12 +27,12 @@ class SwarmView:
 
 def holders(writer: str, stream: str, copies: int, members: Iterable[str]) -> tuple[str, ...]:
     """
-    Return the robots that are to hold a stream, the one that writes it first.
+    Return the robots that must hold a stream, starting with its writer.
 
-    By the highest random weight (Thaler and Ravishankar, 1998): when a robot leaves the swarm or
-    joins it, only the streams that it held, or holds from now on, move.
+    Uses highest random weight hashing (Thaler and Ravishankar, 1998): when a robot leaves or joins,
+    only the streams that it held or will hold move.
 
-    :param members: of the swarm, in any order.
+    :param members: members of the swarm, in any order.
     """
     robots = set(members)
     others = sorted(robots - {writer}, key=lambda robot: (_weight(writer, stream, robot), robot))

@@ -1,5 +1,5 @@
 """
-The records of MCAP that a segment is made of, as bytes.
+Encoding of the MCAP records that make up a segment.
 
 The format is at https://mcap.dev/spec. Numbers are little-endian; each record is its opcode, the
 length of its content, and the content.
@@ -15,7 +15,7 @@ import zlib
 from swarm_consensus.protocols.event_log.records import Channel
 
 MAGIC = b'\x89MCAP0\r\n'
-# In the metadata of a channel.
+# Key in a channel's metadata.
 QOS_KEY = 'offered_qos_profiles'
 _QOS_COMMENT = f'# {QOS_KEY}: '.encode()
 # Foxglove accepts only this kind of schema for JSON.
@@ -23,7 +23,7 @@ _ANY_JSON = ('jsonschema', b'{"type": "object", "properties": {}}')
 
 
 class Opcode(IntEnum):
-    """Kinds of records; from 0x80 on they are ours."""
+    """MCAP record types; those from 0x80 on are private to this package."""
 
     HEADER = 0x01
     FOOTER = 0x02
@@ -51,12 +51,12 @@ _FOOTER = struct.Struct('<BQQQ')
 
 
 def record(opcode: Opcode, content: bytes) -> bytes:
-    """Return a record."""
+    """Encode an MCAP record."""
     return PREFIX.pack(opcode, len(content)) + content
 
 
 def text(written: str) -> bytes:
-    """Return a string with its length."""
+    """Encode a length-prefixed string."""
     encoded = written.encode()
     return _LENGTH.pack(len(encoded)) + encoded
 
@@ -67,17 +67,17 @@ def _texts(pairs: Mapping[str, str]) -> bytes:
 
 
 def header(profile: str) -> bytes:
-    """Return the beginning of a file."""
+    """Return the magic bytes and header of a file."""
     return MAGIC + record(Opcode.HEADER, text(profile) + text('swarm_consensus'))
 
 
 def metadata(name: str, pairs: Mapping[str, str]) -> bytes:
-    """Return notes for people, which `mcap info` and Foxglove show."""
+    """Encode human-readable metadata, which `mcap info` and Foxglove display."""
     return record(Opcode.METADATA, text(name) + _texts(pairs))
 
 
 def metadata_index(data: bytes) -> bytes:
-    """Return the index of the notes that follow the header of a file; b'': there are none."""
+    """Return the index of the metadata after a file's header, or b'' if there is none."""
     at = len(MAGIC) + PREFIX.size + PREFIX.unpack_from(data, len(MAGIC))[1]
     opcode, size = PREFIX.unpack_from(data, at)
     if opcode != Opcode.METADATA:
@@ -108,10 +108,10 @@ def split_qos(data: bytes) -> tuple[bytes, str]:
 
 def schema(number: int, channel: Channel) -> bytes:
     """
-    Return the schema of a channel, under the number of the channel.
+    Encode a channel's schema, using the channel's ID as the schema ID.
 
-    rosbag2 cannot open a file with a channel that has no schema. So a channel without a type gets
-    one without a name, which every release of this package reads as no type.
+    rosbag2 cannot open a file with a schemaless channel. An untyped channel therefore gets an
+    unnamed schema, which every release of this package reads as untyped.
     """
     encoding, data = channel.schema_encoding, join_qos(channel)
     if channel.encoding == 'json' and not channel.schema_name:
@@ -121,7 +121,7 @@ def schema(number: int, channel: Channel) -> bytes:
 
 
 def channel(number: int, described: Channel) -> bytes:
-    """Return the description of a channel."""
+    """Encode a channel record."""
     texts = text(described.topic) + text(described.encoding)
     notes = _texts({QOS_KEY: described.qos} if described.qos else {})
     return record(Opcode.CHANNEL, _DEFINITION.pack(number, number) + texts + notes)
@@ -129,9 +129,9 @@ def channel(number: int, described: Channel) -> bytes:
 
 class Definitions:
     """
-    The channels of a segment, as they are found record by record.
+    The channels of a segment, collected while reading its records.
 
-    :ivar channels: by their numbers.
+    :ivar channels: channels by ID.
     """
 
     def __init__(self) -> None:
@@ -139,7 +139,7 @@ class Definitions:
         self.channels: dict[int, Channel] = {}
 
     def read(self, data: bytes, at: int, end: int) -> int:
-        """Take in the schemas and channels from a place on; returns where they end."""
+        """Read the schemas and channels starting at `at`; return their end position."""
         while at < end and data[at] in (Opcode.SCHEMA, Opcode.CHANNEL):
             opcode, size = PREFIX.unpack_from(data, at)
             at += PREFIX.size
@@ -158,7 +158,7 @@ class Definitions:
 
 
 class _Fields:
-    """Fields of a record whose checksum was right."""
+    """Reader for the fields of a record with a verified checksum."""
 
     def __init__(self, data: bytes, at: int) -> None:
         self._data = data
@@ -176,16 +176,16 @@ class _Fields:
 
 
 def data_end() -> bytes:
-    """Return what stands behind the last chunk."""
+    """Return the record that follows the last chunk."""
     return record(Opcode.DATA_END, bytes(4))
 
 
 def ending(summary: Iterable[tuple[Opcode, bytes]], at: int) -> bytes:
     """
-    Return the end of a file, from the end of its data on.
+    Return a file's trailer, starting with the data end record.
 
-    :param summary: groups of records, each of one opcode.
-    :param at: where the end begins.
+    :param summary: groups of records, one per opcode.
+    :param at: file position at which the trailer starts.
     """
     start = at + len(data_end())
     groups, offsets, place = [], [], start
@@ -202,7 +202,7 @@ def ending(summary: Iterable[tuple[Opcode, bytes]], at: int) -> bytes:
 
 
 def summary_of(data: bytes) -> tuple[int, int] | None:
-    """Return where the index of a file begins and ends; None: it has none, or it is damaged."""
+    """Return the start and end of a file's index, or None if it is missing or corrupt."""
     at = len(data) - len(MAGIC) - _LENGTH.size - _FOOTER.size
     if at < 0 or not data.endswith(MAGIC):
         return None
@@ -215,5 +215,5 @@ def summary_of(data: bytes) -> tuple[int, int] | None:
     return start, at
 
 
-# The shortest end: nothing is indexed.
+# The shortest trailer, without an index.
 END = ending((), 0)

@@ -1,8 +1,9 @@
 """
-What robots say to each other so that several of them hold a stream.
+Messages for replicating streams between robots.
 
-Each tells what it has. Who is to have it too, and lacks something, fetches it by batches
-(`batches.py`), which come in pieces. A `StreamFetch` also says how much its sender has on its disk.
+Each robot announces what it holds. A holder that lacks records fetches them in batches
+(`batches.py`), which arrive in pieces. A `StreamFetch` also reports how much its sender has
+persisted.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Annotated
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.values import value
 
-# The format that brought these messages (docs/wire.md).
+# Wire format version that introduced these messages (docs/wire.md).
 FORMAT = 12
 HOLDINGS_MAX = 200
 PIECES_MAX = 65_536
@@ -22,12 +23,12 @@ MISSING_MAX = 64
 @value
 class Holding:
     """
-    What a robot has of a stream on its disk.
+    The part of a stream that a robot has on disk.
 
     :param writer: the robot that writes the stream.
-    :param copies: how many robots are to have it.
+    :param copies: number of robots that must hold the stream.
     :param start: offset of the oldest record.
-    :param end: offset behind the newest one.
+    :param end: offset after the newest record.
     """
 
     writer: str
@@ -40,11 +41,11 @@ class Holding:
 @value
 class StreamHoldings:
     """
-    What the sender has.
+    The streams that the sender holds.
 
-    :param question: not 0: the receivers are to answer what they have of the streams that the
-        sender writes.
-    :param answer: number of the question that this answers; there is no more than this.
+    :param question: if non-zero, asks the receivers to report what they hold of the sender's
+        streams.
+    :param answer: number of the question being answered; the list is then complete.
     """
 
     holdings: Annotated[tuple[Holding, ...], Bounds(length_max=HOLDINGS_MAX)]
@@ -55,10 +56,11 @@ class StreamHoldings:
 @value
 class StreamFetch:
     """
-    The sender has all up to an offset on its disk, and wants what follows, now or once it is there.
+    Request for the records from an offset on, now or once they exist; earlier ones are persisted.
 
-    :param checksum: of the record before the offset (`batches.checksum_of`); 0: it has none.
-    :param missing: pieces of the last batch that have not come; (): it wants the next one.
+    :param checksum: checksum of the record before the offset (`batches.checksum_of`); 0 if the
+        sender has none.
+    :param missing: missing pieces of the last batch; () requests the next batch.
     """
 
     writer: str
@@ -73,10 +75,10 @@ class StreamPiece:
     """
     A piece of a batch.
 
-    :param offset: from which on it was wanted.
-    :param end: offset behind the batch.
-    :param number: of the piece, from 0 on.
-    :param count: of all its pieces; 0: there is none, as another record is before the offset here.
+    :param offset: the requested start offset.
+    :param end: offset after the batch.
+    :param number: index of the piece, from 0.
+    :param count: total number of pieces; 0 if the sender has a different record before the offset.
     """
 
     writer: str
@@ -94,9 +96,9 @@ StreamMessage = StreamHoldings | StreamFetch | StreamPiece
 @value
 class Letter:
     """
-    A message on its way out.
+    An outgoing message.
 
-    :param to: its receivers; (): all other robots.
+    :param to: recipients; () for all other robots.
     """
 
     to: tuple[str, ...]

@@ -1,8 +1,9 @@
 """
-What each producer has written last, so that what it sends again is not written again.
+Tracking of each producer's last write, used to deduplicate retries.
 
-After Kafka's KIP-98, with one difference: numbers may leave gaps, so that they can be those of the
-producer's own events. Hence a producer waits for the answer to one append before it sends the next.
+Based on Kafka's KIP-98, except that sequence numbers may have gaps, so a producer can use its own
+event numbers. A producer must therefore wait for the response to one append before sending the
+next.
 """
 
 from __future__ import annotations
@@ -12,17 +13,17 @@ from collections.abc import Iterable
 from swarm_consensus.protocols.event_log.records import Append, Appended
 from swarm_consensus.protocols.values import value
 
-# Those that wrote the longest ago are forgotten first.
+# Maximum number of tracked producers; the least recently active is evicted first.
 PRODUCERS_MAX = 1_000
 
 
 @value
 class Run:
     """
-    Records of one producer that stand one behind the other.
+    Consecutive records from one producer.
 
-    :param number: that of the first.
-    :param offset: of the first.
+    :param number: producer's sequence number of the first record.
+    :param offset: offset of the first record.
     """
 
     producer: str
@@ -40,15 +41,15 @@ class Producers:
             self.note(run)
 
     def note(self, run: Run) -> None:
-        """Remember what was written."""
-        # Behind all others: in the order in which they wrote last.
+        """Record a written run."""
+        # Reinsert at the end to keep the producers ordered by their last write.
         self._runs.pop(run.producer, None)
         self._runs[run.producer] = run
         if len(self._runs) > PRODUCERS_MAX:
             del self._runs[next(iter(self._runs))]
 
     def repeated(self, append: Append) -> Appended:
-        """Return how many of the records are there already, and where the first of them is."""
+        """Return how many of the records are duplicates, and the offset of the first."""
         run = self._runs.get(append.producer) if append.producer else None
         if run is None:
             return Appended(-1)
@@ -57,12 +58,12 @@ class Producers:
         return Appended(run.offset + before if repeated and before >= 0 else -1, repeated)
 
     def copy(self) -> Producers:
-        """Return another one that knows the same."""
+        """Return an independent copy."""
         other = Producers()
         other._runs = self._runs.copy()
         return other
 
     @property
     def runs(self) -> tuple[Run, ...]:
-        """Return all of it, the one that wrote the longest ago first."""
+        """Return all runs, least recently written first."""
         return tuple(self._runs.values())

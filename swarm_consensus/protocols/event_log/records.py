@@ -1,4 +1,4 @@
-"""What goes into a stream, and what is read from it."""
+"""Value types for writing to and reading from a stream."""
 
 from __future__ import annotations
 
@@ -14,13 +14,14 @@ NUMBER_MAX = 2**63 - 1
 @value
 class Channel:
     """
-    What the data of records are, in the words of MCAP.
+    Description of the records' data, in MCAP terms.
 
-    :param topic: ROS topic from which they come or to which they can be played.
+    :param topic: ROS topic that the records come from or can be replayed to.
     :param encoding: 'cdr' for serialized ROS messages, 'json', or '' for plain bytes.
-    :param schema_name: type of the messages, as 'std_msgs/msg/String'; '': none is known.
-    :param schema_encoding: what `schema` is written in, as 'ros2msg'.
-    :param qos: of the topic's publishers, as rosbag2's `offered_qos_profiles`; '': unknown.
+    :param schema_name: message type, such as 'std_msgs/msg/String'; '' if unknown.
+    :param schema_encoding: format of `schema`, such as 'ros2msg'.
+    :param qos: QoS of the topic's publishers, as in rosbag2's `offered_qos_profiles`; '' if
+        unknown.
     """
 
     topic: str
@@ -36,9 +37,9 @@ class NewRecord:
     """
     A record to be written.
 
-    :param key: what it is about. A compacted stream keeps the newest record of each key, and none
-        where that has no data.
-    :param published_ns: when it was published, since 1970; 0: when it is written.
+    :param key: subject of the record. A compacted stream keeps the newest record of each key, or
+        none if that record is empty.
+    :param published_ns: publication time since 1970; 0 uses the write time.
     """
 
     data: bytes
@@ -50,11 +51,11 @@ class NewRecord:
 @value
 class Append:
     """
-    Records of one producer, which are written together or not at all.
+    Records from one producer that are written atomically.
 
-    :param producer: who writes; '': nobody who repeats anything.
-    :param number: that of the first record. The numbers of a producer only grow, so a record whose
-        number is not above the last one is there already, and is not written again.
+    :param producer: name of the producer; '' disables deduplication.
+    :param number: sequence number of the first record. A producer's numbers only increase, so a
+        record at or below the last number is skipped as a duplicate.
     """
 
     records: tuple[NewRecord, ...]
@@ -65,18 +66,18 @@ class Append:
 @value
 class Appended:
     """
-    Where records are.
+    Result of an append.
 
-    :param offset: of the first record; -1: it was written so long ago that this is forgotten.
-    :param repeated: how many of them were there already.
+    :param offset: offset of the first record; -1 if it was written too long ago to be known.
+    :param repeated: number of records that were duplicates.
     """
 
     offset: int
     repeated: int = 0
 
     def end(self, count: int) -> int:
-        """Return the offset behind so many records; 0: it is not known."""
-        # Others may stand between those that were there already and the new ones.
+        """Return the offset after `count` records, or 0 if it is unknown."""
+        # Other records may lie between the duplicates and the new records.
         together = self.offset >= 0 and self.repeated in (0, count)
         return self.offset + count if together else 0
 
@@ -86,8 +87,8 @@ class Record:
     """
     A record of a stream.
 
-    :param time_ns: when it was written, since 1970.
-    :param published_ns: when it was published.
+    :param time_ns: write time since 1970.
+    :param published_ns: publication time.
     """
 
     offset: int
@@ -99,15 +100,15 @@ class Record:
 
 
 class Reason(IntEnum):
-    """Why records are missing."""
+    """Reason why records are missing."""
 
-    EXPIRED = 1  # the stream begins behind them
-    COMPACTED = 2  # a newer record of the same key is there
-    DAMAGED = 3  # the disk no longer has what was written
+    EXPIRED = 1  # the stream now starts after them
+    COMPACTED = 2  # a newer record with the same key exists
+    DAMAGED = 3  # the data was lost on disk
 
     @property
     def text(self) -> str:
-        """Return it in words."""
+        """Return a human-readable description."""
         return _REASONS[self]
 
 
@@ -121,11 +122,11 @@ _REASONS = {
 @value
 class Missing:
     """
-    Records that were there and are not any more.
+    A range of records that no longer exist.
 
-    :param first: offset of the first of them.
-    :param end: offset behind the last of them.
-    :param count: how many between the two are missing.
+    :param first: offset of the first missing record.
+    :param end: offset after the last missing record.
+    :param count: number of missing records in the range.
     """
 
     reason: Reason
@@ -137,11 +138,11 @@ class Missing:
 @value
 class Page:
     """
-    A part of a stream.
+    A page of records read from a stream.
 
-    :param next: offset from which to read on.
-    :param end: offset that the next new record gets.
-    :param missing: what would stand on this page, and is gone.
+    :param next: offset at which to continue reading.
+    :param end: offset of the next record to be written.
+    :param missing: records in this page's range that no longer exist.
     """
 
     records: tuple[Record, ...]
@@ -153,11 +154,11 @@ class Page:
 @value
 class StreamSettings:
     """
-    What a stream holds, and for how long.
+    Retention and size limits of a stream.
 
-    :param age_max_ns: records that are older go; 0: none goes for its age.
-    :param bytes_max: of all files together; beyond it the oldest records go.
-    :param record_bytes_max: of the data of one record.
+    :param age_max_ns: age after which records expire; 0 disables expiry by age.
+    :param bytes_max: maximum total size of all files; beyond it the oldest records are deleted.
+    :param record_bytes_max: maximum payload size of one record.
     :param compacted: keep only the newest record of each key.
     """
 
@@ -168,12 +169,12 @@ class StreamSettings:
 
     @property
     def segment_bytes(self) -> int:
-        """Return from which size on a file is followed by the next: what goes, goes by files."""
+        """Return the size at which a new file is started; retention deletes whole files."""
         return min(16 << 20, self.bytes_max // 8)
 
 
 def refusal_reason(append: Append, settings: StreamSettings) -> str:
-    """Return why a stream does not take records, and what to change; '': it does."""
+    """Return why a stream refuses the records and how to fix it, or '' if it accepts them."""
     if not append.records:
         return 'there is no record to write'
     if len(append.producer) > PRODUCER_CHARACTERS_MAX:

@@ -1,9 +1,9 @@
 """
-Segments: the files of a stream, each a whole MCAP file, named after the offset at which it begins.
+Segments: the files of a stream, each a complete MCAP file named after its first offset.
 
-A segment begins with an `Origin`: what must be known of all that was before it, so that the older
-ones can go. Chunks follow. While it grows it has the shortest end that MCAP knows, and each write
-goes over it; when the next segment begins it gets the index by which other programs find their way.
+A segment starts with an `Origin`, which summarizes earlier segments so that they can be deleted.
+Chunks follow. A growing segment ends with a minimal MCAP trailer, which each write overwrites. When
+the next segment starts, it gets the index that other tools use for seeking.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from swarm_consensus.protocols.values import value
 FORMAT = 1
 SUFFIX = '.mcap'
 
-# Checksum of all behind it; then format, epoch, first offset, end, latest time before, runs.
+# Checksum of the rest; then format, epoch, first offset, end, previous latest time, run count.
 _ORIGIN = struct.Struct('<IIIQQQI')
 _CHECKSUM_BYTES = 4
 _RUN = struct.Struct('<QQIH')
@@ -36,12 +36,12 @@ _COUNT = struct.Struct('<HQ')
 
 
 def name_of(first: int) -> str:
-    """Return the name of the segment that begins at an offset; names sort as offsets do."""
+    """Return the file name for a segment's first offset; names sort in offset order."""
     return f'{first:020}{SUFFIX}'
 
 
 def first_of(name: str) -> int | None:
-    """Return the offset at which a segment begins; None: the file is none."""
+    """Return a segment's first offset, or None if the name is not a segment's."""
     digits = name.removesuffix(SUFFIX)
     return int(digits) if len(digits) == 20 and digits.isdecimal() and name != digits else None
 
@@ -49,12 +49,12 @@ def first_of(name: str) -> int | None:
 @value
 class Origin:
     """
-    What a segment knows of those before it.
+    A segment's summary of the segments before it.
 
-    :param epoch: the opening of the stream in which it was begun.
-    :param first: offset at which it begins.
-    :param end: offset behind all that it stands for, where it was compacted; 0: it was not.
-    :param latest_ns: newest time of the records in the segment before it; 0: none is known.
+    :param epoch: identifies the opening of the stream during which the segment was started.
+    :param first: first offset of the segment.
+    :param end: end of the covered offset range if the segment was compacted; otherwise 0.
+    :param latest_ns: newest record timestamp in the previous segment; 0 if unknown.
     :param runs: last run of each producer.
     """
 
@@ -67,10 +67,10 @@ class Origin:
 
 def begin(origin: Origin, stream: str, profile: str) -> bytes:
     """
-    Return the beginning of a segment, up to its first chunk.
+    Encode the start of a segment, up to its first chunk.
 
-    :param stream: its name, for people.
-    :param profile: that of MCAP; 'ros2' where all records are ROS messages.
+    :param stream: name of the stream, for display.
+    :param profile: MCAP profile; 'ros2' if all records are ROS messages.
     """
     named = [(run, run.producer.encode()) for run in origin.runs]
     runs = [_RUN.pack(r.number, r.offset, r.count, len(name)) + name for r, name in named]
@@ -88,14 +88,14 @@ def begin(origin: Origin, stream: str, profile: str) -> bytes:
 
 
 class FormatError(ValueError):
-    """A later release has written the segment; nothing may be changed in it."""
+    """The segment was written by a newer release and must not be modified."""
 
 
 def read_origin(data: bytes) -> tuple[Origin, int] | None:
     """
-    Return what a segment begins with, and where its chunks begin; None: it is damaged.
+    Return a segment's origin and the position of its chunks, or None if it is corrupt.
 
-    :raises FormatError: a later release has written it.
+    :raises FormatError: a newer release wrote the segment.
     """
     at = len(mcap.MAGIC)
     while at + mcap.PREFIX.size <= len(data):
@@ -125,10 +125,10 @@ def read_origin(data: bytes) -> tuple[Origin, int] | None:
 @value
 class Gap:
     """
-    Damage within a segment.
+    A corrupt range within a segment.
 
-    :param first: offset of the first record that is gone.
-    :param end: offset behind the last one.
+    :param first: offset of the first lost record.
+    :param end: offset after the last lost record.
     """
 
     first: int
@@ -137,16 +137,17 @@ class Gap:
 
 class Contents:
     """
-    What stands where in a segment.
+    In-memory index of a segment's chunks.
 
-    :param first: offset at which it begins.
-    :param at: place in the file where the chunks begin.
-    :ivar at: places of the chunks.
-    :ivar first: first offset of each chunk, and `latest_ns` the newest time up to its end.
-    :ivar end: place in the file behind the last chunk.
-    :ivar next: offset behind the last record.
-    :ivar gaps: where chunks are damaged; what is gone at the end is not among them.
-    :ivar closed: the file ends as it should, behind the last chunk.
+    :param first: first offset of the segment.
+    :param at: file position of the first chunk.
+    :ivar at: file positions of the chunks.
+    :ivar first: first offset of each chunk; `latest_ns` has the newest timestamp up to each chunk's
+        end.
+    :ivar end: file position after the last chunk.
+    :ivar next: offset after the last record.
+    :ivar gaps: corrupt ranges, excluding losses at the end of the file.
+    :ivar closed: whether a valid trailer follows the last chunk.
     """
 
     def __init__(self, first: int, at: int) -> None:
@@ -161,7 +162,7 @@ class Contents:
         self.closed = True
 
     def add(self, chunk: Chunk) -> None:
-        """Note a chunk at the end."""
+        """Append a chunk to the index."""
         self.at.append(chunk.at)
         self.first.append(chunk.first)
         self.latest_ns.append(max(chunk.latest_ns, self.newest_ns))
@@ -169,18 +170,18 @@ class Contents:
 
     @property
     def newest_ns(self) -> int:
-        """Return the newest time of all records; 0: there is none."""
+        """Return the newest record timestamp, or 0 if there are no records."""
         return self.latest_ns[-1] if self.latest_ns else 0
 
 
 def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
     """
-    Return what stands in a segment, without its damaged parts.
+    Scan a segment and return its contents, skipping corrupt parts.
 
-    :param data: all of it.
-    :param first: offset at which it begins, as its name says.
-    :param compacted: whether offsets may be missing in it.
-    :raises FormatError: a later release has written it.
+    :param data: the whole file.
+    :param first: first offset, from the file name.
+    :param compacted: whether the segment may have gaps in its offsets.
+    :raises FormatError: a newer release wrote the segment.
     """
     origin = read_origin(data)
     found = Contents(first, 0 if origin is None else origin[1])
@@ -198,7 +199,7 @@ def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
         found.add(chunk)
     summary = mcap.summary_of(data)
     if summary is not None:
-        # Again, as the chunk that described a channel may be damaged.
+        # Also read the channels from the summary, in case their defining chunk is corrupt.
         definitions.read(data, *summary)
     found.channels = definitions.channels
     found.closed = origin is not None and _is_end(data, found.end)
@@ -206,13 +207,13 @@ def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
 
 
 def _is_end(data: bytes, at: int) -> bool:
-    """Return whether the data of a segment end at a place, so that nothing can be behind it."""
+    """Return whether a segment's data section ends at this position."""
     end = mcap.data_end()
     return data.startswith(end, at) and data.endswith(mcap.MAGIC)
 
 
 def count_of(data: bytes) -> int:
-    """Return how many records a segment had when it got its index; -1: it has none."""
+    """Return the record count from a segment's index, or -1 if it has no index."""
     summary = mcap.summary_of(data)
     if summary is None:
         return -1
@@ -228,9 +229,9 @@ def count_of(data: bytes) -> int:
 
 def index(data: bytes, contents: Contents) -> bytes:
     """
-    Return the end that a segment gets when it has become full: with an index.
+    Return the indexed trailer for a full segment.
 
-    :param data: all of it.
+    :param data: the whole file.
     """
     counts: Counter[int] = Counter()
     indexes = []
@@ -238,7 +239,7 @@ def index(data: bytes, contents: Contents) -> bytes:
     for at in contents.at:
         chunk = chunks.chunk_at(data, at, at)
         if chunk is None:
-            continue  # damaged since
+            continue  # corrupted since the scan
         length = mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, at)[1]
         earliest_ns = min(earliest_ns or chunk.earliest_ns, chunk.earliest_ns)
         places = []

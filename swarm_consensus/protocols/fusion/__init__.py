@@ -1,7 +1,7 @@
 """
-Evidence spreads from robot to robot, and every connected part of a swarm fuses all that is in it.
+Spreading of evidence between robots; each connected partition fuses all of its evidence.
 
-relay.py carries each robot's newest evidence through the others. Sans-I/O like every protocol: time
-comes as integer ticks, randomness as a `random.Random`, what is to be sent goes out as one
-immutable batch.
+relay.py relays each robot's newest evidence. Like every protocol here it is sans-I/O: it takes time
+as integer ticks and randomness as a `random.Random`, and returns outgoing messages as one immutable
+batch.
 """

@@ -1,32 +1,31 @@
 """
 The averaging mode: push-sum over cumulative flows, for swarms of any size.
 
-Each robot holds *mass*, a vector, and gives a part of it to its partners in each round; the ratio
-of two components becomes that of their sums over all robots (push-sum: Kempe, Dobra and Gehrke,
-2003). What is sent is not the part but all that has flowed to the partner so far (Hadjicostis,
-Vaidya and Dominguez-Garcia, 2016, section III), so a message that is lost, repeated or overtaken
-does no harm: the next one tells the same and more. Each side keeps what has flowed both ways on a
-link, so when the partner is gone, both take back what they gave and return what they got (flow
-updating: Jesus, Baquero and Almeida, 2015; with mass distribution: Almeida et al., 2017): what a
-robot put in leaves with it.
+Each robot holds a *mass* vector and gives part of it to its partners in each round. The ratio of
+two components converges to the ratio of their sums over all robots (push-sum: Kempe, Dobra and
+Gehrke, 2003). Messages carry the cumulative flow to the partner rather than the increment
+(Hadjicostis, Vaidya and Dominguez-Garcia, 2016, section III), so loss, duplication and reordering
+are harmless. Each side tracks a link's flow in both directions and reverses it when the partner is
+gone (flow updating: Jesus, Baquero and Almeida, 2015; with mass distribution: Almeida et al.,
+2017), so a robot's input leaves with it.
 
-The invariant, which the tests hold after every step: at each robot
+The tests check this invariant at each robot after every step:
 
     mass = input - all that flowed out + all that flowed in, over its links,
 
-and what one end of a link holds as flowed in is what the other end held as flowed out at some time
-in the same session. So where sessions agree, the mass of all robots and what is under way is the
-sum of their inputs, exactly: numbers are integers, in fixed point, and flows are counted mod 2^64,
-as only their differences matter, which are far smaller.
+Also, one end's inflow equals the other end's outflow at some time in the same session. If sessions
+agree, the total mass, including mass in flight, therefore equals the sum of the inputs exactly.
+Values are fixed-point integers, and flows are counted mod 2^64 because only their much smaller
+differences matter.
 
-Both ends of a link number their *sessions*, and what is told counts only in the session that both
-know: who drops a link, or restarts, begins another one, and the partner takes back what had flowed
-when it hears of that. Changed inputs are added as differences.
+Both ends of a link number their *sessions*, and a flow counts only in a session that both know. A
+robot that drops a link or restarts opens a new session, and the partner then reverses the old flow.
+Input changes are added as differences.
 
-How many robots there are is told by the component `count` over `root`: one robot, the first by name
-of those that are there, puts 1 into the latter. It is found, and its end noticed, by its signs of
-life, which come with the shares. A message has a constant size: with many partners each round
-serves some in turn.
+The number of robots is the ratio of the components `count` and `root`. Only the root, the first
+live robot by name, contributes 1 to the latter. Heartbeats sent with the shares identify the root
+and reveal its failure. Messages have a constant size: with many partners, each round serves a
+subset in turn.
 """
 
 from __future__ import annotations
@@ -54,21 +53,21 @@ from swarm_consensus.protocols.values import value
 
 Mass = NDArray[np.int64]
 
-# What stands for 1: large, so that a robot with a millionth of it still has a million units.
+# Fixed-point value of 1; large enough that a millionth of it is still a million units.
 UNIT = 2**32
 ROOT_UNIT = 2**44
-# Rounds without a new sign of life of the root until it counts as gone, and how many times as long
-# as signs are apart on average. On a way of h robots where messages are lost, a sign that is held
-# up is overtaken by the next one, and both go on as one: those that arrive are about sqrt(h) rounds
-# apart, as random walks are that coalesce. It comes to 24 rounds after 300 robots at 30 % loss.
+# The root counts as gone after ROOT_ROUNDS rounds, or ROOT_GAPS average gaps, without a new
+# heartbeat. On a lossy path of h robots, a delayed heartbeat merges with the next, so arrivals are
+# about sqrt(h) rounds apart, like coalescing random walks. This reaches 24 rounds after 300 robots
+# at 30 % loss.
 ROOT_ROUNDS = 30
 ROOT_GAPS = 8
-# Share of a gap in the average, where it is longer and where it is shorter than that.
+# Smoothing weights for a gap that is longer or shorter than the average.
 _GAP_UP, _GAP_DOWN = 1 / 4, 1 / 16
-# Rounds of the root in a window of the oldest age.
+# Length of the window for tracking the oldest input, in rounds of the root.
 WINDOW_ROUNDS = 64
-# Rounds for which the neighbourhood must stay as it is before links are made, and how many rounds
-# are waited for that at most.
+# Rounds for which the neighbourhood must be stable before links are created, and the maximum wait
+# for that.
 SETTLED_ROUNDS, UNSETTLED_ROUNDS_MAX = 3, 12
 _ROOTS_REMEMBERED = 16
 
@@ -76,15 +75,15 @@ _ROOTS_REMEMBERED = 16
 @value
 class AveragingConfig:
     """
-    Settings of an average at one robot.
+    Averaging settings of one robot.
 
-    :param topic: what it is about.
-    :param incarnation: of this boot.
-    :param width: components of the input.
+    :param topic: topic being averaged.
+    :param incarnation: incarnation of this boot.
+    :param width: number of input components.
     :param tick_us: length of a tick.
-    :param round_ticks: between two rounds.
-    :param shares_max: partners served in one round.
-    :raises ValueError: numbers out of range.
+    :param round_ticks: interval between rounds.
+    :param shares_max: maximum number of partners served per round.
+    :raises ValueError: a setting is out of range.
     """
 
     topic: str
@@ -104,7 +103,7 @@ class AveragingConfig:
 
 
 def sums_of(mass: Mass) -> NDArray[np.float64] | None:
-    """Return what the mass of a robot says of the sums (see `Averaging.sums`)."""
+    """Return the sums estimated from a robot's mass (see `Averaging.sums`)."""
     root = int(mass[-1])
     if root <= 0:
         return None
@@ -119,12 +118,12 @@ class Link:
     """
     One end of a link.
 
-    :ivar mine: number of this end's session, from 1; larger than all before it in this boot.
-    :ivar theirs: boot and number of the other end's session; (0, 0): not known.
+    :ivar mine: this end's session number, from 1; increases within a boot.
+    :ivar theirs: boot and session number of the other end; (0, 0) if unknown.
     :ivar open: whether the other end knows this session, so that mass can flow.
-    :ivar out: all that has flowed to the partner in this session, mod 2^64.
-    :ivar got: all that has flowed from it, as last told.
-    :ivar sequence: of the newest message that told it.
+    :ivar out: cumulative flow to the partner in this session, mod 2^64.
+    :ivar got: cumulative flow from the partner, as last reported.
+    :ivar sequence: sequence number of the message that reported `got`.
     """
 
     mine: int
@@ -139,12 +138,12 @@ class Averaging:
     """
     The average of one topic at one robot.
 
-    :param neighbours: who is in reach.
-    :param sessions: numbers of the sessions of links; never one again in this boot.
+    :param neighbours: the robots in radio range.
+    :param sessions: source of link session numbers, unique within this boot.
     :param now: ticks since the boot.
-    :ivar mass: one entry a component, then `count` and `root`.
-    :ivar links: by partner.
-    :ivar dropped: counts what peers sent that no honest one sends.
+    :ivar mass: one entry per component, then `count` and `root`.
+    :ivar links: links by partner.
+    :ivar dropped: number of invalid messages from peers, by reason.
     """
 
     def __init__(
@@ -168,61 +167,62 @@ class Averaging:
         self._sessions = sessions
         self._sequence = 0
         self.rounds = 0
-        # Whom to average with, and of which state of the neighbourhood that is.
+        # Averaging partners, and the neighbourhood version they were chosen for.
         self._partners: tuple[str, ...] = ()
         self._partners_of = -1
         self._changes = -1
         self._quiet_rounds = self._unsettled_rounds = 0
         self._root: Sign = (self._place, config.incarnation, now)
-        # The last new sign of another root, which may have counted as gone since: whose, and when.
+        # Sender and time of the last new heartbeat from another root, which may be gone by now.
         self._sign_of, self._sign_at = -1, now
         self._sign_gap = 0.0
-        # Roots that are gone, with their last sign of life.
+        # Departed roots, with their last heartbeat.
         self._gone_roots: OrderedDict[int, tuple[int, int]] = OrderedDict()
-        # Ages are kept as the tick of birth; None: no input.
+        # Ages are stored as creation ticks; None if there is no input.
         self._born: int | None = None
         self._window = (self._place, -1)
         self._oldest: int | None = None
         self._oldest_before: int | None = None
         self._put_root()
 
-    # -- what others ask --------------------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     @property
     def root(self) -> str:
-        """Return the robot that the count refers to, as far as is known here."""
+        """Return the root robot as currently known here."""
         return self._neighbours.robots[self._root[0]]
 
     @property
     def input(self) -> Mass:
-        """Return what this robot has put in."""
+        """Return this robot's input."""
         return self._input
 
     def sums(self) -> NDArray[np.float64] | None:
         """
-        Return the sum of each component over all robots, and how many have an input, as they seem.
+        Return the estimated sum of each component, and the number of robots with an input.
 
-        :returns: shape (width + 1,), in units of 1; None: nothing of the root has come yet.
+        :returns: shape (width + 1,), in units of 1; None if no root mass has arrived yet.
         """
         return sums_of(self.mass)
 
     def oldest_us(self) -> int:
-        """Return the age of the oldest input, as far as is known here; -1: there is none."""
+        """Return the age of the oldest known input, or -1 if there is none."""
         born = (self._born, self._oldest, self._oldest_before)
         known = [each for each in born if each is not None]
         return (self._now - min(known)) * self.config.tick_us if known else -1
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 
     # -- inputs -----------------------------------------------------------------------------------
 
     def put(self, vector: NDArray[np.float64] | None, age_us: int = 0) -> None:
         """
-        Set what this robot puts in; the difference is added to its mass.
+        Set this robot's input; the difference is added to its mass.
 
-        :param vector: shape (width,), in units of 1; None: nothing, and it does not count.
+        :param vector: shape (width,), in units of 1; None for no input, so the robot is not
+            counted.
         """
         new: Mass = np.zeros(self._size, dtype=np.int64)
         new[-1] = self._input[-1]
@@ -235,7 +235,7 @@ class Averaging:
         self._input = new
 
     def receive(self, sender: str, message: Shares) -> None:
-        """Take in what a robot in reach has given."""
+        """Process shares from a neighbour."""
         neighbours = self._neighbours
         if message.roster != neighbours.roster or sender not in neighbours.places:
             self.dropped['OTHER_ROSTER'] += 1
@@ -247,7 +247,7 @@ class Averaging:
                 self._take(sender, message, share)
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance time by `ticks`."""
         self._now += ticks
 
     # -- links ------------------------------------------------------------------------------------
@@ -258,7 +258,7 @@ class Averaging:
         return link
 
     def _drop(self, robot: str) -> None:
-        """Take back what flowed to a partner, and return what came from it."""
+        """Drop the link to a partner and reverse its flows."""
         self._take_back(self.links.pop(robot))
 
     def _take_back(self, link: Link) -> None:
@@ -277,8 +277,8 @@ class Averaging:
         if link is None:
             link = self._open(sender)
         if theirs > link.theirs:
-            # The partner has begun anew, and knows nothing of what flowed before. It is another
-            # session by its number alone; this end keeps its own, or both would begin for ever.
+            # The partner started a new session and has forgotten earlier flows. This end keeps its
+            # session number, or both ends would restart forever.
             self._take_back(link)
             link.theirs = theirs
         if (my_boot, my_session) != (self.config.incarnation, link.mine):
@@ -295,7 +295,7 @@ class Averaging:
         link.got = told
 
     def _choose(self) -> None:
-        """Begin links to new partners once the neighbourhood is settled; end those out of reach."""
+        """Open links to new partners once the neighbourhood is stable; drop unreachable ones."""
         neighbours = self._neighbours
         for robot in [each for each in self.links if not neighbours.is_near(each)]:
             self._drop(robot)
@@ -315,10 +315,10 @@ class Averaging:
             if robot not in self.links and neighbours.is_near(robot):
                 self._open(robot)
 
-    # -- the root, and the oldest -----------------------------------------------------------------
+    # -- root and oldest input ---------------------------------------------------------------------
 
     def _put_root(self) -> None:
-        """Put 1 into the component `root` at the root, and nothing elsewhere."""
+        """Set the `root` component to 1 at the root and 0 elsewhere."""
         wanted = ROOT_UNIT if self._root[0] == self._place else 0
         self.mass[-1] += wanted - int(self._input[-1])
         self._input[-1] = wanted
@@ -339,20 +339,20 @@ class Averaging:
 
     @property
     def _patience(self) -> float:
-        """Return for how many ticks without a new sign of life a root is not taken for gone."""
+        """Return the heartbeat timeout for the root, in ticks."""
         return max(ROOT_ROUNDS * self.config.round_ticks, ROOT_GAPS * self._sign_gap)
 
     def _note_sign(self, place: int) -> None:
-        """Note a new sign of life of a root."""
+        """Record a new heartbeat from a root."""
         if place == self._sign_of:
-            # One that comes after all, a long way round, does not say how far apart they are.
+            # Cap the gap: a heartbeat that arrives after the timeout is not representative.
             gap = min(self._now - self._sign_at, self._patience)
             longer = gap - self._sign_gap
             self._sign_gap += longer * (_GAP_UP if longer > 0 else _GAP_DOWN)
         self._sign_of, self._sign_at = place, self._now
 
     def _advance(self) -> None:
-        """Begin another window of the oldest age: what is gone is not told again in it."""
+        """Start a new oldest-age window when due, so that departed inputs age out."""
         window = (self._root[0], self._root[2] // (WINDOW_ROUNDS * self.config.round_ticks))
         if window != self._window:
             self._window = window
@@ -366,15 +366,15 @@ class Averaging:
             self._gone_roots.move_to_end(self._root[0])
             if len(self._gone_roots) > _ROOTS_REMEMBERED:
                 self._gone_roots.popitem(last=False)
-        # The ticks since its boot are the sign of life of a root.
+        # A root's heartbeat counter is the number of ticks since its boot.
         self._root = (self._place, self.config.incarnation, self._now)
         self._put_root()
         self._advance()
 
-    # -- what leaves ------------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def take_effects(self) -> Effects | None:
-        """Return what is to be sent now; None: nothing."""
+        """Return the messages to send now, or None."""
         if self._now < self._round_due:
             return None
         self._round_due = self._now + self.config.round_ticks

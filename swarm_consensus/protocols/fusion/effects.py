@@ -1,4 +1,4 @@
-"""What one step of the spreading of evidence wants done: messages that leave, in their order."""
+"""Effects of one fusion step: the outgoing messages, in order."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from swarm_consensus.protocols.values import value
 @value
 class Send:
     """
-    One message.
+    A message to send.
 
-    :param to: robots in reach that it is for; (): all.
-    :param key: a later message with the same that finds this one not yet sent takes its place; '':
-        none does.
+    :param to: recipients among the neighbours; () for all.
+    :param key: a later message with the same key replaces this one if it is still queued; ''
+        disables this.
     """
 
     message: Message
@@ -23,6 +23,6 @@ class Send:
 
 @value
 class Effects:
-    """One batch of work."""
+    """One batch of effects."""
 
     send: tuple[Send, ...] = ()

@@ -1,4 +1,4 @@
-"""What robots say to each other about evidence (docs/wire.md)."""
+"""Messages for exchanging evidence between robots (docs/wire.md)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.protocols.bounds import SIGNED, UNSIGNED_64, Bounds
 from swarm_consensus.protocols.values import value
 
 ROBOTS_MAX = 1024
-# A frame holds no more.
+# Limited by the frame size.
 BODY_BYTES_MAX = 1_000_000
 SIGNATURE_BYTES_MAX = 64
 ITEMS_MAX = 256
@@ -17,12 +17,12 @@ SIGNS_MAX = 64
 WIDTH_MAX = 1024
 SHARES_MAX = 32
 AGE_US_MAX = 2**53
-# A day; nothing that was under way for longer counts anywhere.
+# One day; an item that has travelled for longer is expired everywhere.
 TRAVEL_US_MAX = 86_400_000_000
 
 _VALUE = Bounds(minimum=-80, maximum=0)
 
-# As large as anybody may write it into the header of a frame.
+# Same range as the incarnation in a frame header.
 Incarnation = Annotated[int, UNSIGNED_64]
 Place = Annotated[int, Bounds(maximum=ROBOTS_MAX - 1)]
 
@@ -30,19 +30,19 @@ Place = Annotated[int, Bounds(maximum=ROBOTS_MAX - 1)]
 @value
 class Item:
     """
-    What one robot says about one topic, as it travels from robot to robot.
+    One robot's data on one topic, as relayed between robots.
 
-    Of two items of a robot about a topic the one with the larger (incarnation, sequence) is in
-    force, whatever way and in whatever order they come.
+    Of two items from a robot on a topic, the one with the larger (incarnation, sequence) wins,
+    regardless of route and arrival order.
 
-    :param origin: robot that says it.
-    :param incarnation: boot of it.
-    :param sequence: counts what it says in this boot, from 1.
-    :param topic: what it is about.
-    :param body: what it says; the relay does not look into it.
-    :param travel_us: since it left its origin. A duration and not a stamp: the robots' clocks need
-        not agree. What the radio takes is not in it.
-    :param signature: of all the above but `travel_us`, by the key of `origin`; empty where the
+    :param origin: robot that created the item.
+    :param incarnation: boot of the origin.
+    :param sequence: item number within that boot, from 1.
+    :param topic: topic of the item.
+    :param body: payload, opaque to the relay.
+    :param travel_us: time since the item left its origin, excluding radio latency. It is a
+        duration, so the robots' clocks need not agree.
+    :param signature: signature by `origin` over all fields above except `travel_us`; empty if the
         swarm has no keys.
     """
 
@@ -56,31 +56,31 @@ class Item:
 
     @property
     def version(self) -> Version:
-        """Return what tells it from other items of its origin about its topic."""
+        """Return the version that orders the origin's items on this topic."""
         return self.incarnation, self.sequence
 
 
 # (incarnation, sequence)
 Version = tuple[int, int]
-# (topic, digest of what is held of it)
+# (topic, digest of the items held for it)
 TopicDigest = tuple[str, int]
-# (place of a robot, its boot, its count of signs of life)
+# (robot index, boot, heartbeat counter)
 Sign = tuple[Place, Incarnation, int]
 
 
 @value
 class Hello:
     """
-    Who is there, whom it hears, and what it holds; to all in reach, time and again (as in OLSR,
-    RFC 3626, 6).
+    Periodic broadcast of a robot's presence, neighbours and digests (as in OLSR, RFC 3626, 6).
 
-    :param roster: hash of the sorted names of all robots, by whose places robots are named here.
+    :param roster: hash of the sorted names of all robots; robots are identified by their index in
+        that list.
     :param incarnation: boot of the sender.
-    :param beat: counts the signs of life of this boot, from 1.
+    :param beat: heartbeat counter of this boot, from 1.
     :param heard: mask of the robots that the sender hears, the first robot in the lowest bit of the
         first byte.
-    :param digests: of some of the topics of which the sender holds something.
-    :param signs: newest signs of life of robots that some around the sender do not hear themselves.
+    :param digests: digests of some of the topics that the sender holds.
+    :param signs: newest heartbeats of robots that some of the sender's neighbours cannot hear.
     """
 
     roster: int
@@ -93,7 +93,7 @@ class Hello:
 
 @value
 class Items:
-    """Items of any robots, for whoever lacks them."""
+    """Items from any origin, for robots that lack them."""
 
     items: Annotated[tuple[Item, ...], Bounds(length_max=ITEMS_MAX)]
 
@@ -105,17 +105,17 @@ VectorEntry = tuple[str, Incarnation, int]
 @value
 class Vector:
     """
-    Of each robot the newest item about a topic that the sender knows.
+    The newest version from each robot that the sender knows for a topic.
 
-    Whoever holds a newer one sends it; whoever lacks one says so by a vector of its own.
+    A receiver with a newer item sends it; one that lacks an item responds with its own vector.
     """
 
     topic: str
     entries: Annotated[tuple[VectorEntry, ...], Bounds(length_max=ROBOTS_MAX)]
 
 
-# (place of the partner, session of the sender on this link, boot and session of the partner that
-# the sender knows, all that has flowed to the partner in this session, mod 2^64)
+# (partner index, sender's session on this link, partner's boot and session as known to the sender,
+# cumulative flow to the partner in this session mod 2^64)
 Share = tuple[
     Place,
     int,
@@ -128,16 +128,15 @@ Share = tuple[
 @value
 class Shares:
     """
-    What a robot has given to some of its partners in an average (averaging.py).
+    A robot's cumulative flows to some of its averaging partners (averaging.py).
 
     :param roster: as in `Hello`.
     :param incarnation: boot of the sender.
-    :param sequence: counts the shares of this boot and topic, from 1.
-    :param root: the robot that the count refers to, as the sender knows it, with the newest of its
-        signs of life.
-    :param epoch: window of the time of the root that `oldest_us` is of.
-    :param oldest_us: age of the oldest input that the sender knows of in this window; -1: none.
-        Who does not take part begins to where there is one.
+    :param sequence: message number within this boot and topic, from 1.
+    :param root: the root as known to the sender, with its newest heartbeat.
+    :param epoch: window of the root's time that `oldest_us` refers to.
+    :param oldest_us: age of the oldest input known to the sender in this window; -1 if there is
+        none. If there is one, a receiver that is not yet averaging joins in.
     """
 
     topic: str
@@ -153,10 +152,10 @@ class Shares:
 @value
 class Estimate:
     """
-    What a robot takes for the log-likelihoods of the labels, in the robust mode (robust.py).
+    A robot's estimate of the labels' log-likelihoods in the robust mode (robust.py).
 
     :param incarnation: boot of the sender.
-    :param sequence: counts the estimates of this boot and topic, from 1.
+    :param sequence: estimate number within this boot and topic, from 1.
     """
 
     topic: str

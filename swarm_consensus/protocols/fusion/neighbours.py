@@ -1,10 +1,9 @@
 """
-Who is in reach, whom those in reach hear, and who else is there behind them.
+Tracking of neighbours, two-hop neighbours and more distant robots.
 
-From the hellos of its neighbours a robot knows the graph two hops around it. That tells for whom
-something has to be said again (relay.py). Signs of life of those further away come through the
-others: each robot counts its own, the counts travel, and a count that no longer grows is that of a
-robot that is gone (van Renesse, Minsky and Hayden, 1998, section 2).
+From its neighbours' hellos, a robot knows the graph within two hops, which determines who needs an
+item relayed (relay.py). Distant robots are tracked by gossiped heartbeat counters; a robot whose
+counter stops increasing is gone (van Renesse, Minsky and Hayden, 1998, section 2).
 """
 
 from __future__ import annotations
@@ -17,7 +16,7 @@ from swarm_consensus.protocols.fusion.messages import ROBOTS_MAX, SIGNS_MAX, Hel
 
 
 def roster_hash(robots: Sequence[str]) -> int:
-    """Return a hash of the sorted names of all robots; 63 bits."""
+    """Return a 63-bit hash of the sorted names of all robots."""
     digest = hashlib.blake2b(b'swarm_consensus/roster/1', digest_size=8)
     for robot in robots:
         name = robot.encode()
@@ -28,10 +27,9 @@ def roster_hash(robots: Sequence[str]) -> int:
 @dataclass(slots=True)
 class _Neighbour:
     """
-    A robot in reach.
+    A robot in radio range.
 
-    :ivar hears: mask of the places that it hears, its own among them; 0 where it counts robots
-        otherwise.
+    :ivar hears: mask of the robots that it hears, including itself; 0 if it has a different roster.
     """
 
     at: int
@@ -41,10 +39,10 @@ class _Neighbour:
 @dataclass(slots=True)
 class _Signs:
     """
-    Of one other robot, the newest sign of life.
+    The newest heartbeat of another robot.
 
-    :ivar told: the count that this robot has passed on.
-    :ivar told_at: when.
+    :ivar told: the last counter that this robot relayed.
+    :ivar told_at: tick of that relay.
     """
 
     incarnation: int
@@ -56,13 +54,13 @@ class _Signs:
 
 class Neighbours:
     """
-    The robots around one robot.
+    One robot's view of its neighbourhood.
 
-    :param robots: names of all robots of the swarm. Only these have a place in masks on the wire;
-        another one, this robot itself included, is a guest, with a place here alone.
-    :param near_ticks: silence after which one in reach counts as out of reach.
-    :param far_ticks: time without a new sign of life after which a robot counts as gone.
-    :raises ValueError: more robots than a mask holds.
+    :param robots: names of all robots of the swarm; only these have an index in wire masks. Any
+        other robot, possibly this one, is a guest with a local index.
+    :param near_ticks: time after which a silent neighbour counts as out of range.
+    :param far_ticks: time without a new heartbeat after which a robot counts as gone.
+    :raises ValueError: there are more robots than fit in a mask.
     """
 
     def __init__(self, robot: str, robots: Sequence[str], near_ticks: int, far_ticks: int) -> None:
@@ -78,23 +76,24 @@ class Neighbours:
         self._far_ticks = far_ticks
         self._near: dict[str, _Neighbour] = {}
         self._near_mask = 0
-        # Counts up whenever it changes who is near or whom these hear.
+        # Incremented whenever the neighbours or their own neighbours change.
         self.changes = 0
-        # Whom all that are near hear, and after how many changes this was found.
+        # Cached mask of the robots that all neighbours hear, and the `changes` value it is valid
+        # for.
         self._common, self._common_at = 0, -1
         self._signs: dict[str, _Signs] = {}
-        # Of whom signs come, and until when that stands if nobody comes.
+        # Cached set of reachable robots, and its expiry tick unless a robot appears.
         self._there: frozenset[str] = frozenset()
         self._there_until = -1
 
     def join(self, robot: str) -> None:
-        """Give a place to a robot, where it has none."""
+        """Assign an index to a robot that has none."""
         if robot not in self.places:
             taken = set(self.places.values())
             self.places[robot] = next(n for n in range(len(taken) + 1) if n not in taken)
 
     def leave(self, robot: str) -> None:
-        """Forget a robot that is none of the swarm."""
+        """Remove a guest robot."""
         place = self.places.get(robot, 0)
         if robot == self.robot or place < len(self.robots):
             return
@@ -107,9 +106,9 @@ class Neighbours:
 
     def greeted(self, sender: str, hello: Hello, now: int) -> bool:
         """
-        Take in a hello.
+        Process a hello.
 
-        :returns: whether its sender was not in reach before.
+        :returns: whether the sender is a new neighbour.
         """
         same = hello.roster == self.roster
         heard = int.from_bytes(hello.heard, 'little') & self._named_mask
@@ -123,13 +122,13 @@ class Neighbours:
         self.sign(sender, hello.incarnation, hello.beat, now)
         if same:
             for place, incarnation, beat in hello.signs:
-                # Of those in reach this robot hears more than others can tell.
+                # Ignore relayed heartbeats of neighbours; direct ones are more recent.
                 if place < len(self.robots) and not self._near_mask >> place & 1:
                     self.sign(self.robots[place], incarnation, beat, now)
         return new
 
     def sign(self, robot: str, incarnation: int, beat: int, now: int) -> None:
-        """Take note of a sign of life of another robot, from itself or told by others."""
+        """Record another robot's heartbeat, direct or relayed."""
         if robot == self.robot or robot not in self.places:
             return
         before = self._signs.get(robot)
@@ -142,7 +141,7 @@ class Neighbours:
         self._is_there(robot)
 
     def touch(self, robot: str, now: int) -> None:
-        """Take note that a robot has said something new, by whatever way it came."""
+        """Record that new data from a robot has arrived by any route."""
         if robot != self.robot:
             self._signs.setdefault(robot, _Signs(0, 0, now)).at = now
             self._is_there(robot)
@@ -152,7 +151,7 @@ class Neighbours:
             self._there_until = -1
 
     def expire(self, now: int) -> bool:
-        """Forget neighbours that have been silent for too long; returns whether there were any."""
+        """Remove neighbours that have timed out; return whether there were any."""
         silent = [n for n, each in self._near.items() if now - each.at > self._near_ticks]
         for name in silent:
             del self._near[name]
@@ -161,28 +160,28 @@ class Neighbours:
         return bool(silent)
 
     def heard(self, sender: str, now: int) -> None:
-        """Take note of any other message of a robot in reach."""
+        """Refresh a neighbour on any message other than a hello."""
         if sender in self._near:
             self._near[sender].at = now
 
     def is_near(self, robot: str) -> bool:
-        """Return whether a robot is in reach."""
+        """Return whether a robot is in radio range."""
         return robot in self._near
 
     @property
     def near(self) -> frozenset[str]:
-        """Return the robots in reach."""
+        """Return the robots in radio range."""
         return frozenset(self._near)
 
     @property
     def count(self) -> int:
-        """Return how many robots are in reach."""
+        """Return the number of robots in radio range."""
         return len(self._near)
 
     def reachable(self, now: int) -> frozenset[str]:
-        """Return the robots of which signs of life come, from near or far, and this one."""
+        """Return this robot and all robots with a recent heartbeat, direct or relayed."""
         if now > self._there_until:
-            # Until the first of them has been silent for too long only who comes changes it.
+            # The set stays valid until the oldest heartbeat expires or a robot appears.
             far = self._far_ticks
             there = {robot: s.at for robot, s in self._signs.items() if now - s.at <= far}
             self._there_until = min(there.values(), default=now) + far
@@ -190,33 +189,33 @@ class Neighbours:
         return self._there
 
     def mask(self) -> bytes:
-        """Return the robots in reach as a mask, as short as it can be."""
+        """Return the neighbours as the shortest possible mask."""
         mask = self._near_mask & self._named_mask
         return mask.to_bytes((mask.bit_length() + 7) // 8, 'little')
 
     def deaf_to(self, speaker: str) -> Iterator[str]:
-        """Yield the robots in reach that are not known to hear a robot, other than itself."""
+        """Yield the neighbours, other than `speaker`, that are not known to hear it."""
         bit = 1 << self.places[speaker]
         if self._common_at != self.changes:
             self._common, self._common_at = -1, self.changes
             for each in self._near.values():
                 self._common &= each.hears
         if self._common & bit:
-            # Where all are in reach of all this is so for nearly every item that comes.
+            # Fast path: in a fully connected swarm this applies to almost every item.
             return
         for name, each in self._near.items():
             if name != speaker and not each.hears & bit:
                 yield name
 
     def hearing(self, speaker: str) -> Iterator[str]:
-        """Yield the robots in reach that are known to hear a robot, and itself if it is near."""
+        """Yield the neighbours known to hear `speaker`, including it if it is a neighbour."""
         bit = 1 << self.places[speaker]
         for name, each in self._near.items():
             if name == speaker or each.hears & bit:
                 yield name
 
     def hears(self) -> dict[int, int]:
-        """Return, by place, the masks of whom the robots of the swarm in reach hear."""
+        """Return each non-guest neighbour's mask of heard robots, by index."""
         return {
             place: each.hears
             for name, each in self._near.items()
@@ -224,7 +223,7 @@ class Neighbours:
         }
 
     def signs_to_tell(self, now: int) -> tuple[Sign, ...]:
-        """Return new signs of life of robots that some neighbour does not hear, each once."""
+        """Return the unrelayed heartbeats of robots that some neighbour cannot hear."""
         everybody_hears = -1
         for each in self._near.values():
             everybody_hears &= each.hears
@@ -235,7 +234,7 @@ class Neighbours:
             and (place := self.places[robot]) < len(self.robots)
             and not everybody_hears >> place & 1
         ]
-        # Those first that waited longest: with many robots not all fit into one hello.
+        # Longest waiting first, because in a large swarm they do not all fit into one hello.
         news.sort(key=lambda each: each[:2])
         told: list[Sign] = []
         for _, place, signs in news[:SIGNS_MAX]:

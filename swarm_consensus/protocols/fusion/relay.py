@@ -1,19 +1,18 @@
 """
-The exact mode: each robot's newest item about a topic travels through other robots to all.
+The exact mode: each robot's newest item on a topic is relayed to all robots.
 
-Epidemic in two layers (Demers et al., 1987). *Push*: a new item is said again, after a random
-delay, by robots with neighbours that cannot have heard it; who hears another one say it takes those
-off that hear that one, and is silent when none is left (Peng and Lu, 2000: of a swarm in which all
-hear each other nobody says anything twice). *Anti-entropy*: hellos carry a digest of each topic;
-where two differ, the versions that one holds (a vector) let the other send exactly what is missing.
-Requests and repairs wait a random time, too, and are left out when somebody else was first (Floyd
-et al., 1997).
+The protocol is epidemic, with two layers (Demers et al., 1987). *Push*: robots whose neighbours
+cannot have received a new item rebroadcast it after a random delay. On overhearing a rebroadcast, a
+robot discounts the neighbours it covered and stays silent if none remain (Peng and Lu, 2000), so a
+fully connected swarm never rebroadcasts. *Anti-entropy*: hellos carry a digest per topic; on a
+mismatch, one robot sends its version vector and the other sends exactly the missing items. Requests
+and repairs are also randomly delayed, and suppressed if another robot sends them first (Floyd et
+al., 1997).
 
-What holds, whatever is lost, late, repeated or in another order: of one robot at most one item
-about a topic is held, the one of the largest version; nothing is passed on that this robot has not
-let in itself; and on a graph that stays connected all robots end with the same items. Memory is
-bounded by `topics_max` times the robots, what is sent by one batch a tick and one vector a topic
-between two hellos.
+Despite loss, delay, duplication and reordering: only the newest item per robot and topic is held;
+only locally admitted items are relayed; and all robots converge if the graph stays connected.
+Memory is bounded by `topics_max` times the number of robots. Traffic is bounded by one batch per
+tick and one vector per topic and hello interval.
 """
 
 from __future__ import annotations
@@ -41,14 +40,14 @@ from swarm_consensus.protocols.fusion.messages import (
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.protocols.fusion.relay_records import Known, RelayConfig, RelayTopic
 
-# What letting an item in gives instead of the ticks for which it counts.
+# Special results of `admit`, which otherwise returns an item's lifetime in ticks.
 FOR_EVER = 2**62
-KNOWN = 0  # it does not count, and is remembered, so that nobody has to send it again
-REFUSED = -1  # as if it had not come
+KNOWN = 0  # not live, but its version is recorded so that peers do not resend it
+REFUSED = -1  # treated as never received
 
-# What an item takes in a batch beside its texts and bytes, at most.
+# Maximum size of an item in a batch, excluding its strings and bytes.
 _ITEM_OVERHEAD_BYTES = 48
-# Ticks over which answers are spread, at most.
+# Maximum number of ticks over which responses are spread.
 _WINDOW_MAX = 50
 
 
@@ -56,15 +55,16 @@ class Relay:
     """
     The relay of one robot.
 
-    :param random: seeded differently at every robot and boot.
-    :param admit: judges an item that is new here, given its age since it left its origin; returns
-        for how many ticks it counts, or FOR_EVER, KNOWN or REFUSED.
-    :param vouch: whether an item is by the robot that it names. Asked before an item is let in that
-        another robot brings, and before any is passed on.
-    :param wants: whether a topic of which nothing is held is of use here.
-    :ivar dropped: counts what peers sent that no honest one sends.
-    :ivar for_voters: set where origins reach all robots and hellos go to a few. Nothing is pushed
-        then, repairs are addressed, and topics for which it returns True are not compared.
+    :param random: random generator, seeded differently for every robot and boot.
+    :param admit: callback that validates a new item, given its age; returns its lifetime in ticks,
+        or FOR_EVER, KNOWN or REFUSED.
+    :param vouch: returns whether an item really comes from its origin. Called before admitting a
+        relayed item and before relaying any item.
+    :param wants: returns whether a topic that is not yet held is needed here.
+    :ivar dropped: number of invalid messages from peers, by reason.
+    :ivar for_voters: set if origins reach all robots and hellos go to only a few. This disables
+        push, sends repairs only to their recipients, and skips comparing topics for which it
+        returns True.
     """
 
     def __init__(
@@ -89,7 +89,7 @@ class Relay:
         self._topics: OrderedDict[str, RelayTopic] = OrderedDict()
         self._pending: set[tuple[str, str]] = set()
         self._vectors: set[str] = set()
-        # (when, topic, origin, version) of items that will count no longer.
+        # (expiry tick, topic, origin, version) of items with a limited lifetime.
         self._ends: list[tuple[int, str, str, Version]] = []
         self._live = 0
         self._own: Version = (config.incarnation, 0)
@@ -100,15 +100,15 @@ class Relay:
         self._present = frozenset(config.robots)
         self._next_topic = ''
 
-    # -- what others ask --------------------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     @property
     def now(self) -> int:
-        """Return the ticks that have passed."""
+        """Return the number of elapsed ticks."""
         return self._now
 
     def held(self, topic: str) -> dict[str, Item]:
-        """Return the items of a topic that count, by robot, as they are now."""
+        """Return a topic's live items with their current age, by robot."""
         found = self._topics.get(topic)
         if found is None:
             return {}
@@ -119,12 +119,12 @@ class Relay:
         }
 
     def digest(self, topic: str) -> int:
-        """Return the digest of what is held about a topic; 0 for nothing."""
+        """Return the digest of a topic's items, or 0 if there are none."""
         found = self._topics.get(topic)
         return 0 if found is None else found.digest
 
     def vector(self, topic: str) -> Vector:
-        """Return the versions that are known of a topic; its receiver sends what is newer."""
+        """Return a topic's version vector, to which peers respond with newer items."""
         known = self._topics[topic].known if topic in self._topics else {}
         return Vector(topic, tuple((origin, *known[origin].version) for origin in sorted(known)))
 
@@ -132,11 +132,11 @@ class Relay:
         return self.for_voters is None or not self.for_voters(topic)
 
     def reachable(self) -> frozenset[str]:
-        """Return the robots of which signs of life come, directly or through others."""
+        """Return the robots with a recent heartbeat, direct or relayed."""
         return self.neighbours.reachable(self._now)
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks (at least 1) until the next timer fires."""
         due = self._hello_due
         for topic, origin in self._pending:
             due = min(due, self._topics[topic].known[origin].due)
@@ -148,10 +148,11 @@ class Relay:
 
     def put(self, item: Item, life: int = FOR_EVER) -> None:
         """
-        Say something; whoever is in reach hears it at once.
+        Publish an item and broadcast it to the neighbours immediately.
 
-        :param item: of this robot and boot, with a larger sequence than all before of its topic.
-        :param life: for how many ticks it counts.
+        :param item: an item of this robot and boot, with a higher sequence than all earlier ones on
+            its topic.
+        :param life: lifetime in ticks.
         """
         self._own = max(self._own, item.version)
         known = self._keep(item, life)
@@ -160,7 +161,7 @@ class Relay:
         self._out.append(Send(Items((item,)), f'item {item.topic}'))
 
     def receive(self, sender: str, message: RelayMessage) -> None:
-        """Take in a message; `sender` is in reach, and is who sent it."""
+        """Process a message received directly from the neighbour `sender`."""
         if sender not in self.neighbours.places or sender == self._config.robot:
             self.dropped['STRANGER'] += 1
         elif isinstance(message, Items):
@@ -172,11 +173,11 @@ class Relay:
             self._greet(sender, message)
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance time by `ticks`."""
         self._now += ticks
 
     def forget(self, topic: str) -> None:
-        """Let go of everything about a topic; what was held is known, and not wanted again."""
+        """Release a topic's items, keeping their versions so they are not fetched again."""
         found = self._topics.get(topic)
         if found is not None:
             for origin, known in found.known.items():
@@ -184,9 +185,9 @@ class Relay:
 
     def set_present(self, present: Collection[str]) -> None:
         """
-        Say which robots are there.
+        Set the robots that are present.
 
-        What one said goes with it when it is gone, and is wanted again when it is back.
+        A robot's items are dropped when it leaves and fetched again when it returns.
         """
         new = frozenset(present) | {self._config.robot}
         if new == self._present:
@@ -208,7 +209,7 @@ class Relay:
             self.dropped['STRANGER'] += 1
             return
         if origin == self._config.robot and item.incarnation >= self._config.incarnation:
-            # What this boot said is known here, and nobody else knows anything newer of it.
+            # No peer can have a newer item from this boot than this robot has.
             if item.version > self._own:
                 self.dropped['FORGED'] += 1
                 return
@@ -228,7 +229,7 @@ class Relay:
         life = self._admit(item)
         if life == REFUSED:
             return
-        # Who says something new is there, as far as is known here.
+        # A new item shows that its origin is present.
         self.neighbours.touch(origin, self._now)
         self._present |= {origin}
         known = self._keep(item, life)
@@ -238,14 +239,14 @@ class Relay:
             self._needs(item.topic, origin, known, others)
 
     def _keep(self, item: Item, life: int) -> Known:
-        """Hold an item in the place of the one before it."""
+        """Store an item, replacing its predecessor."""
         found = self._open(item.topic)
         self._topics.move_to_end(item.topic)
         before = found.known.get(item.origin)
         known = found.known[item.origin] = Known(item.version, None, self._now)
         if before is not None:
             known.relayed = before.relayed
-            # One that is replaced again and again must leave once, too.
+            # Keep the due tick, so that a frequently replaced item is still relayed eventually.
             known.due = before.due
             self._end(item.topic, found, item.origin, before)
         if life > 0:
@@ -260,7 +261,7 @@ class Relay:
         return known
 
     def _end(self, topic: str, found: RelayTopic, origin: str, known: Known) -> None:
-        """Let an item count no longer; its version stays known."""
+        """Expire an item but keep its version."""
         self._satisfied(topic, origin, known)
         if known.item is not None:
             found.digest ^= item_hash(origin, known.version)
@@ -274,7 +275,7 @@ class Relay:
         self._pending.discard((topic, origin))
 
     def _open(self, topic: str) -> RelayTopic:
-        """Return a topic; of too many, those go first of which nothing counts any more."""
+        """Return a topic, creating it if needed; topics without live items are evicted first."""
         found = self._topics.get(topic)
         if found is not None:
             return found
@@ -288,7 +289,7 @@ class Relay:
         return found
 
     def _needs(self, topic: str, origin: str, known: Known, robots: Iterable[str]) -> None:
-        """Take note that robots in reach seem to lack an item."""
+        """Record that neighbours appear to lack an item."""
         known.needy.update(robots)
         known.needy.discard(origin)
         place = (topic, origin)
@@ -299,7 +300,7 @@ class Relay:
                 known.due = max(self._now + delay, known.relayed + self._config.relay_ticks)
 
     def _heard_again(self, topic: str, known: Known, origin: str, speaker: str) -> None:
-        """Take note that somebody in reach has said an item, so those around it have heard it."""
+        """Record an overheard broadcast of an item, which covers the sender's neighbours."""
         if known.needy and self.for_voters is None:
             known.needy.difference_update(self.neighbours.hearing(speaker))
             if not known.needy:
@@ -307,7 +308,7 @@ class Relay:
 
     @property
     def _window(self) -> int:
-        """Over how many ticks those who could all say the same spread what they say."""
+        """Jitter window in ticks for messages that several robots could send."""
         others = self.neighbours.count
         if others <= 2:
             return 0
@@ -317,7 +318,7 @@ class Relay:
 
     def _greet(self, sender: str, hello: Hello) -> None:
         if self.neighbours.greeted(sender, hello, self._now):
-            # It is to know soon that it is heard.
+            # Send a hello soon, so that the new neighbour knows it is heard.
             soon = self._now + self._random.randint(1, 1 + self._window)
             self._hello_due = min(self._hello_due, soon)
         for topic, digest in hello.digests:
@@ -354,7 +355,7 @@ class Relay:
                 if not known.needy:
                     self._satisfied(vector.topic, origin, known)
         if equal:
-            # Somebody else has said what this robot would say.
+            # Another robot already sent an identical vector, so suppress ours.
             found.vector_due = -1
             self._vectors.discard(vector.topic)
         elif self._lacks(found, theirs) and self._compared(vector.topic):
@@ -367,14 +368,14 @@ class Relay:
                 return True
         return False
 
-    # -- what leaves ------------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def take_effects(self, hold: bool = False) -> Effects | None:
         """
-        Return what is to be sent now; None: nothing.
+        Return the messages to send now, or None.
 
-        :param hold: the radio is full: nothing leaves that can wait, as what is said again for
-            others.
+        :param hold: whether the radio is congested; deferrable messages such as relays are then
+            held.
         """
         while self._ends and self._ends[0][0] <= self._now:
             _, topic, origin, version = heapq.heappop(self._ends)
@@ -397,7 +398,7 @@ class Relay:
         return effects
 
     def _say_again(self) -> None:
-        """Send the items that are due, as many as fit into one message; the rest waits a tick."""
+        """Relay as many due items as fit into one message; the rest wait for the next tick."""
         room = self._config.batch_bytes_max
         batch: list[Item] = []
         needy: set[str] = set()
@@ -408,7 +409,7 @@ class Relay:
         ]
         for _, topic, origin, known in sorted(due, key=lambda each: each[:3]):
             if not known.vouched and not self._vouch(known.item):  # type: ignore[arg-type]
-                # It came from its origin, which has not signed it as one that may be passed on.
+                # The item came directly from its origin but lacks a valid signature for relaying.
                 self.dropped['FORGED'] += 1
                 self._satisfied(topic, origin, known)
                 continue
@@ -428,7 +429,7 @@ class Relay:
             self._out.append(Send(Items(tuple(batch)), to=to))
 
     def _aged(self, known: Known) -> Item:
-        """Return an item with the time that it has spent here; in whole ticks, rounded up."""
+        """Return an item with the time spent here added, rounded up to whole ticks."""
         item = known.item
         assert item is not None
         if item.origin == self._config.robot and item.incarnation == self._config.incarnation:
@@ -463,7 +464,7 @@ class Relay:
         self._hello_due = self._now + ticks
 
     def _digests(self) -> tuple[tuple[str, int], ...]:
-        """Return the digests of some topics, of the next ones each time."""
+        """Return the digests of the next batch of topics, in rotation."""
         names = sorted(n for n, each in self._topics.items() if each.live and self._compared(n))
         if len(names) > DIGESTS_MAX:
             first = next((n for n, name in enumerate(names) if name > self._next_topic), 0)
@@ -474,7 +475,7 @@ class Relay:
 
 @lru_cache(maxsize=4096)
 def item_hash(origin: str, version: Version) -> int:
-    """Return what an item adds to the digest of its topic, and takes away in the end; 63 bits."""
+    """Return the 63-bit hash that an item contributes to its topic's digest."""
     text = f'{version[0]}/{version[1]}/{origin}'.encode()
     found = hashlib.blake2b(text, digest_size=8, person=b'swarm/item/1')
     return int.from_bytes(found.digest(), 'big') & (2**63 - 1)

@@ -1,4 +1,4 @@
-"""What the relay of a robot is set up with, and what it holds of each topic."""
+"""Relay configuration and per-topic state."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ class RelayConfig:
     Settings of the relay at one robot.
 
     :param robots: names of all robots of the swarm, this one included.
-    :param incarnation: of this boot.
+    :param incarnation: incarnation of this boot.
     :param tick_us: length of a tick.
-    :param hello_ticks: between two hellos while anything is held.
-    :param idle_ticks: between two hellos while nothing is held.
-    :param spread_ticks: over which robots spread what several of them could say.
-    :param near_ticks: silence after which a robot in reach counts as out of reach.
-    :param far_ticks: time without a sign of life after which a robot counts as gone.
-    :param relay_ticks: least time between two relays of the newest item of one robot about a topic;
-        the first one goes at once.
-    :param topics_max: topics held at once.
-    :param batch_bytes_max: most bytes of a message with items.
-    :raises ValueError: a time that is no time.
+    :param hello_ticks: hello interval while any item is held.
+    :param idle_ticks: hello interval while no item is held.
+    :param spread_ticks: jitter window for messages that several robots could send.
+    :param near_ticks: time after which a silent neighbour counts as out of range.
+    :param far_ticks: time without a heartbeat after which a robot counts as gone.
+    :param relay_ticks: minimum interval between relays of one robot's newest item on a topic; the
+        first relay is immediate.
+    :param topics_max: maximum number of topics held.
+    :param batch_bytes_max: maximum size of a message with items.
+    :raises ValueError: a duration is out of range.
     """
 
     robot: str
@@ -52,14 +52,14 @@ class RelayConfig:
 @dataclass(slots=True)
 class Known:
     """
-    The newest item of one robot about one topic.
+    One robot's newest item on one topic.
 
-    :ivar item: None where it no longer counts.
-    :ivar came: when it came.
-    :ivar relayed: when one of its robot and topic was last said again here.
-    :ivar needy: robots in reach that seem to lack it.
-    :ivar due: when it is said again, while there are needy ones; else -1.
-    :ivar vouched: whether it is known to be by its origin.
+    :ivar item: the item, or None if it is no longer live.
+    :ivar came: arrival tick.
+    :ivar relayed: tick of the last relay for this robot and topic.
+    :ivar needy: neighbours that appear to lack the item.
+    :ivar due: tick of the next relay if any neighbour needs it; otherwise -1.
+    :ivar vouched: whether the item's origin has been verified.
     """
 
     version: Version
@@ -74,9 +74,9 @@ class Known:
 @dataclass(slots=True)
 class RelayTopic:
     """
-    :ivar digest: exclusive or of the hashes of all items that count.
-    :ivar vector_due: when a vector leaves; -1: none does.
-    :ivar vector_sent: when the last one did.
+    :ivar digest: XOR of the hashes of all live items.
+    :ivar vector_due: tick at which to send a vector; -1 if none is scheduled.
+    :ivar vector_sent: tick at which the last vector was sent.
     """
 
     known: dict[str, Known] = field(default_factory=dict)

@@ -1,16 +1,16 @@
 """
-The robust mode: what liars say is trimmed away.
+The robust mode, which trims the values of Byzantine robots.
 
-W-MSR (LeBlanc, Zhang, Koutsoukos and Sundaram, 2013, section IV), label by label: in each round a
-robot leaves out the f largest values that are above its own and the f smallest below it, takes the
-mean of the rest with its own, and mixes a little of its own evidence into it, as the stubborn
-agents of Friedkin and Johnsen (1990).
+Applies W-MSR (LeBlanc, Zhang, Koutsoukos and Sundaram, 2013, section IV) per label. In each round a
+robot drops the f largest values above its own and the f smallest below it, averages the rest with
+its own, and mixes in a little of its own evidence, like the stubborn agents of Friedkin and Johnsen
+(1990).
 
-What holds, where no more than f robots around an honest one lie: its estimate of each label stays
-within what honest robots have put in, of late. Where the graph is (2f + 1)-robust (robustness.py),
-honest robots also come to agree, up to what the mixing keeps apart: with equal evidence exactly,
-else up to some multiple of ANCHOR, the smaller the better the graph mixes. The mixing is what lets
-new evidence in, and lets go of that of robots that are gone, both by ANCHOR of it in a round.
+If at most f neighbours of an honest robot are Byzantine, its estimate of each label stays within
+the range of recent honest inputs. If the graph is (2f + 1)-robust (robustness.py), honest robots
+also converge: exactly with equal evidence, otherwise to within a multiple of ANCHOR that shrinks
+with better connectivity. The mixing admits new evidence and removes that of departed robots, both
+at a rate of ANCHOR per round.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from swarm_consensus.protocols.values import value
 
 Floats = NDArray[np.float64]
 
-# Share of its own evidence that a robot mixes in, in each round.
+# Weight of a robot's own evidence in each round.
 ANCHOR = 1 / 32
 
 
@@ -39,13 +39,13 @@ class RobustConfig:
     """
     Settings of a robust estimate at one robot.
 
-    :param topic: what it is about.
-    :param incarnation: of this boot.
-    :param labels: how many values an estimate has.
-    :param liars: f, how many robots may lie.
-    :param round_ticks: between two rounds.
-    :param stale_ticks: age after which what a neighbour said counts no more.
-    :raises ValueError: numbers out of range.
+    :param topic: topic being estimated.
+    :param incarnation: incarnation of this boot.
+    :param labels: number of values in an estimate.
+    :param liars: f, maximum number of Byzantine robots.
+    :param round_ticks: interval between rounds.
+    :param stale_ticks: age after which a neighbour's estimate is ignored.
+    :raises ValueError: a setting is out of range.
     """
 
     topic: str
@@ -69,11 +69,11 @@ class _Said:
 
 def trimmed(own: Floats, others: Floats, liars: int) -> Floats:
     """
-    Return the mean of one's own values and those of others that are not trimmed.
+    Return the mean of the robot's own values and the others' untrimmed values.
 
     :param own: shape (labels,).
     :param others: shape (robots, labels).
-    :param liars: f.
+    :param liars: f, maximum number of Byzantine robots.
     """
     if not len(others):
         return own
@@ -92,10 +92,10 @@ class Robust:
     """
     The robust estimate of one topic at one robot.
 
-    :param neighbours: who is in reach.
-    :ivar values: the estimate, one a label; None: nothing is known yet.
-    :ivar rounds: how many have passed with an estimate.
-    :ivar dropped: counts what peers sent that no honest one sends.
+    :param neighbours: the robots in radio range.
+    :ivar values: the estimate, one value per label; None if there is none yet.
+    :ivar rounds: number of rounds completed with an estimate.
+    :ivar dropped: number of invalid messages from peers, by reason.
     """
 
     def __init__(
@@ -113,13 +113,13 @@ class Robust:
         self._sequence = 0
 
     def put(self, values: Sequence[float] | Floats | None) -> None:
-        """Set this robot's own evidence, one value a label; None: it has none."""
+        """Set this robot's evidence, one value per label, or None if it has none."""
         self._input = None if values is None else np.array(values, dtype=np.float64)
         if self.values is None:
             self.values = self._input
 
     def receive(self, sender: str, message: Estimate) -> None:
-        """Take in what a robot in reach estimates."""
+        """Process a neighbour's estimate."""
         if len(message.values) != self.config.labels:
             self.dropped['WRONG_WIDTH'] += 1
             return
@@ -132,15 +132,15 @@ class Robust:
             self._said[sender] = _Said(version, values, self._now)
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance time by `ticks`."""
         self._now += ticks
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 
     def take_effects(self) -> Effects | None:
-        """Return what is to be sent now; None: nothing."""
+        """Return the messages to send now, or None."""
         if self._now < self._round_due:
             return None
         self._round_due = self._now + self.config.round_ticks
@@ -166,7 +166,7 @@ class Robust:
         others = np.array(heard, dtype=np.float64).reshape(-1, self.config.labels)
         if self.values is None:
             if len(heard) > 2 * self.config.liars:
-                # Of more than 2f values the median is within the honest ones.
+                # The median of more than 2f values lies within the range of the honest ones.
                 self.values = np.asarray(np.median(others, axis=0), dtype=np.float64)
             return
         mean = trimmed(self.values, others, self.config.liars)

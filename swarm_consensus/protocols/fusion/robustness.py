@@ -1,18 +1,16 @@
 """
-Whether a graph is robust enough for liars to be outvoted (LeBlanc, Zhang, Koutsoukos and Sundaram,
-2013, section III).
+Tests of whether a graph is robust enough to outvote Byzantine robots (LeBlanc, Zhang, Koutsoukos
+and Sundaram, 2013, section III).
 
-A set of robots is *r-reachable* where one of them hears r robots outside of it. A graph is
-*r-robust* where of any two sets of robots that have none in common one is r-reachable. Where it is
-(2f + 1)-robust, honest robots that trim f values on each side agree (robust.py), whatever f others
-say.
+A set of robots is *r-reachable* if one of them hears r robots outside the set. A graph is
+*r-robust* if, of any two disjoint sets, one is r-reachable. In a (2f + 1)-robust graph, honest
+robots that trim f values on each side agree (robust.py), whatever f other robots send.
 
-To find out exactly takes time exponential in the robots, so of larger graphs only sufficient
-conditions are tried: what is called robust here is robust, and some that are may not be called so.
+The exact test takes exponential time, so larger graphs are checked only with sufficient conditions.
+There are no false positives, but there may be false negatives.
 
-A liar can say that it hears robots which it does not hear. That makes no graph pass for robust in a
-way that matters: what trimming needs are sets of honest robots, and they are reachable by what
-these hear themselves.
+A Byzantine robot can claim to hear robots that it does not. This is harmless: trimming depends only
+on sets of honest robots, whose reachability follows from their own reports.
 """
 
 from __future__ import annotations
@@ -23,9 +21,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 EXACT_MAX = 16
-# Robots from which a robust core is grown, at most.
+# Maximum number of seed robots from which a robust core is grown.
 _SEEDS_MAX = 64
-# How many bits are set, by number; one bit more makes twice as many numbers.
+# Lookup table of set-bit counts; each additional bit doubles its size.
 _POPCOUNT = np.zeros(1, dtype=np.int8)
 for _ in range(EXACT_MAX):
     _POPCOUNT = np.concatenate((_POPCOUNT, _POPCOUNT + 1), dtype=np.int8)
@@ -35,16 +33,16 @@ Hears = Sequence[int]
 
 def is_robust(hears: Hears, r: int) -> bool:
     """
-    Return whether a graph is known to be r-robust: exactly up to EXACT_MAX robots.
+    Return whether a graph is provably r-robust; exact for up to EXACT_MAX robots.
 
-    :param hears: of each robot the mask of the robots that it hears, by their places here; its own
-        bit does not count.
-    :param r: from 1 on.
+    :param hears: for each robot, the mask of robots that it hears, by index in this list; its own
+        bit is ignored.
+    :param r: required robustness, at least 1.
     """
     robots = len(hears)
     masks = [mask & ~(1 << place) for place, mask in enumerate(hears)]
     if r > -(-robots // 2):
-        # No graph is more robust than that.
+        # No graph is more than ceil(n / 2)-robust.
         return False
     if robots <= EXACT_MAX:
         return _exactly(masks, r)
@@ -52,7 +50,7 @@ def is_robust(hears: Hears, r: int) -> bool:
 
 
 def _exactly(masks: Hears, r: int) -> bool:
-    """Look at all pairs of sets, by the sets that are not r-reachable."""
+    """Check all pairs of sets exactly, using the sets that are not r-reachable."""
     robots = len(masks)
     everybody = (1 << robots) - 1
     sets = np.arange(1 << robots, dtype=np.int64)
@@ -61,7 +59,7 @@ def _exactly(masks: Hears, r: int) -> bool:
         inside = (sets >> place) & 1 == 1
         reachable |= inside & (_POPCOUNT[mask & ~sets & everybody] >= r)
     reachable[0] = True
-    # Whether a set that is not r-reachable is within each set.
+    # For each set, whether it has a subset that is not r-reachable.
     within = ~reachable
     for place in range(robots):
         halves = within.reshape(-1, 2, 1 << place)
@@ -71,9 +69,10 @@ def _exactly(masks: Hears, r: int) -> bool:
 
 def _by_degree(masks: Hears, r: int) -> bool:
     """
-    Try the degrees.
+    Check the sufficient condition on the minimum degree.
 
-    Of two sets one has n/2 robots at most, so each of it hears degree - (n/2 - 1) outside of it.
+    One of two disjoint sets has at most n/2 robots, so each of its members hears degree - (n/2 - 1)
+    outside it.
     """
     least = min(mask.bit_count() for mask in masks)
     return least - len(masks) // 2 + 1 >= r
@@ -81,10 +80,9 @@ def _by_degree(masks: Hears, r: int) -> bool:
 
 def _by_growth(masks: Hears, r: int) -> bool:
     """
-    Try to grow a robust core over all robots (LeBlanc et al. build robust graphs so).
+    Try to grow a robust core to all robots (the construction of LeBlanc et al.).
 
-    A set of 2r - 1 robots that all hear each other is r-robust, and remains so when a robot is
-    added that hears r of those that are in it.
+    A clique of 2r - 1 robots is r-robust, and stays so when a robot that hears r members is added.
     """
     mutual = _mutual(masks)
     order = sorted(range(len(masks)), key=lambda place: -mutual[place].bit_count())
@@ -114,7 +112,7 @@ def _by_growth(masks: Hears, r: int) -> bool:
 
 
 def _clique(mutual: Hears, seed: int, size: int) -> int | None:
-    """Return a set with a robot in which all hear each other, as a mask; None: none was found."""
+    """Return the mask of a clique containing `seed`, or None if none was found."""
     clique, found = 1 << seed, 1
     candidates = mutual[seed]
     while found < size:
@@ -137,10 +135,10 @@ def _clique(mutual: Hears, seed: int, size: int) -> int | None:
 
 def _by_spectrum(masks: Hears, r: int) -> bool:
     """
-    Try the algebraic connectivity of those that hear each other.
+    Check the algebraic connectivity of the graph of mutual links.
 
-    At least lambda_2 |S| / 2 edges leave a set S of up to half of the robots, so one of it hears
-    lambda_2 / 2 outside (Shahrivar, Pirani and Sundaram, 2017).
+    At least lambda_2 |S| / 2 edges leave a set S of up to half the robots, so one member hears
+    lambda_2 / 2 outside it (Shahrivar, Pirani and Sundaram, 2017).
     """
     robots = len(masks)
     mutual = _mutual(masks)
@@ -148,12 +146,12 @@ def _by_spectrum(masks: Hears, r: int) -> bool:
     edges = np.array(rows, dtype=np.float64)
     laplacian = np.diag(edges.sum(axis=1)) - edges
     second = float(np.linalg.eigvalsh(laplacian)[1])
-    # Of the calculation in floating point nothing may make the answer better than it is.
+    # Subtract a margin, so that floating-point error cannot cause a false positive.
     return second / 2.0 - 1e-6 * robots > r - 1
 
 
 def _mutual(masks: Hears) -> list[int]:
-    """Return the masks of those that hear each other."""
+    """Return the masks restricted to mutual links."""
     return [
         sum(
             1 << other

@@ -1,13 +1,12 @@
 """
-With which of its neighbours a robot averages: few, and enough to hold the graph together.
+Selection of a few averaging partners that keep the graph connected.
 
-Each edge has a random weight that both its ends know. An edge is left out where a third robot has
-lighter edges to both its ends: of each triangle the heaviest (the rule of the relative
-neighbourhood graph, Toussaint, 1980, with random weights for distances). The lightest spanning tree
-never has such an edge, so what was connected stays so. Of n robots that all hear each other each
-keeps about 0.9 sqrt(n), at random; on a grid, where there are no triangles, all. Where these are
-fewer than a robot can serve at once, the lightest of its other edges are kept as well: the more
-there are, the sooner an average comes to rest.
+Each edge has a random weight known to both ends. The heaviest edge of each triangle is dropped (the
+relative neighbourhood graph of Toussaint, 1980, with random weights as distances). The minimum
+spanning tree contains no such edge, so connectivity is preserved. In a complete graph of n robots,
+each keeps about 0.9 sqrt(n) random edges; in a grid, which has no triangles, it keeps all. If a
+robot can serve more partners per round, it also keeps its lightest remaining edges, which speeds up
+convergence.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ _MASK = 2**64 - 1
 
 
 def edge_weight(first: int, second: int) -> int:
-    """Return the weight of an edge between two places, the same from both ends (splitmix64)."""
+    """Return the symmetric weight of the edge between two robot indexes (splitmix64)."""
     low, high = (first, second) if first < second else (second, first)
     mixed = (low << 32 | high) * 0x9E3779B97F4A7C15 & _MASK
     mixed = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9 & _MASK
@@ -28,9 +27,9 @@ def edge_weight(first: int, second: int) -> int:
 
 def partners(neighbours: Neighbours, served: int) -> tuple[str, ...]:
     """
-    Return the neighbours that an average goes through, sorted.
+    Return the sorted neighbours to average with.
 
-    :param served: how many a robot serves at once.
+    :param served: number of partners that a robot serves per round.
     """
     me = neighbours.places[neighbours.robot]
     hears = neighbours.hears()
@@ -49,9 +48,9 @@ def partners(neighbours: Neighbours, served: int) -> tuple[str, ...]:
 
 def _closed(me: int, place: int, common: int, hears: dict[int, int]) -> bool:
     """
-    Return whether a third robot makes a triangle whose heaviest edge is (me, place).
+    Return whether (me, place) is the heaviest edge of some triangle.
 
-    :param common: robots with a lighter edge to me that `place` hears.
+    :param common: robots that `place` hears and that have a lighter edge to `me`.
     """
     weight = edge_weight(me, place)
     while common:

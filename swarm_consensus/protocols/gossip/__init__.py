@@ -1,1 +1,1 @@
-"""Protocols of the level fused: what robots tell each other with no leader and no quorum."""
+"""Gossip protocols of the `fused` level, which need no leader or quorum."""

@@ -1,9 +1,9 @@
 """
 An ordered key-value store with versions, compare-and-set, leases and watches, as a state machine.
 
-Deterministic: `store.py` and `leases.py` are determined by the operations that they are given, in
-order, and by nothing else; equal logs give equal stores. `watch.py` is local to a robot: what it
-holds is no part of the state. The meaning of versions, indexes and leases follows etcd's.
+`store.py` and `leases.py` are deterministic: their state depends only on the sequence of
+operations, so equal logs give equal stores. `watch.py` is local to a robot and not part of the
+replicated state. Versions, indexes and leases follow etcd's semantics.
 """
 
 from swarm_consensus.protocols.keyvalue.operations import (

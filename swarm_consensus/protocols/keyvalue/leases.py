@@ -1,13 +1,13 @@
 """
-Leases, and the time by which they end.
+Leases and the committed time by which they expire.
 
-Time is a number of milliseconds in the state, and only commands of the log move it. Each one says
-how much time its leader saw pass since the one before, and names that one, so that of two leaders
-who both measured one stretch only the first to be committed counts it.
+Time is a millisecond counter in the state that only log commands advance. Each command carries the
+time its leader measured since the previous one and references that command. If two leaders measured
+the same interval, only the first command to commit counts.
 
-The stretch that a command counts may have begun before a lease was granted or kept alive. So the
-life of a lease begins with the first such command after it, and a lease lives longer than it was
-asked to, by up to the distance of two of these commands, and never shorter.
+A command's interval may have started before a lease was granted or renewed, so the lease's TTL
+starts at the next such command. A lease may therefore outlive its TTL by up to the interval between
+two commands, but never expires early.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from swarm_consensus.protocols.images import ImageError
 from swarm_consensus.protocols.keyvalue.operations import ELAPSED_MS_MAX, TTL_MS_MAX
 
 LEASES_MAX = 10_000
-# Stands for the deadline of a lease whose life has not begun.
+# Deadline placeholder for a lease whose TTL has not started.
 _NOT_BEGUN = -1
 _INTEGER_MAX = 2**63 - 1
 
@@ -28,7 +28,7 @@ LeaseRow = tuple[int, int, int]
 
 
 class _Lease:
-    """A lease, with the keys that hang on it."""
+    """A lease and its attached keys."""
 
     __slots__ = ('deadline_ms', 'keys', 'ttl_ms')
 
@@ -43,9 +43,9 @@ class Leases:
     The leases of a store.
 
     :ivar time_ms: committed time.
-    :ivar time_index: log index of the last command that moved it; 0: none.
-    :ivar _by_deadline: (deadline, id) of those whose life has begun, in order.
-    :ivar _fresh: ids of those whose life begins with the next move of time.
+    :ivar time_index: log index of the last command that advanced the time; 0 if there is none.
+    :ivar _by_deadline: sorted (deadline, ID) of the leases whose TTL has started.
+    :ivar _fresh: IDs of the leases whose TTL starts when time next advances.
     """
 
     def __init__(self) -> None:
@@ -67,49 +67,49 @@ class Leases:
         return len(self._leases) >= LEASES_MAX
 
     def ttl_ms(self, lease: int) -> int:
-        """Return the ttl of a lease that there is."""
+        """Return the TTL of an existing lease."""
         return self._leases[lease].ttl_ms
 
     def remaining_ms(self, lease: int) -> int:
-        """Return how much committed time a lease that there is has left, at least."""
+        """Return the minimum committed time that an existing lease has left."""
         one = self._leases[lease]
         return one.ttl_ms if one.deadline_ms < 0 else one.deadline_ms - self.time_ms
 
     def grant(self, lease: int, ttl_ms: int) -> None:
-        """Make a lease of an id that is free."""
+        """Create a lease with an unused ID."""
         self._leases[lease] = _Lease(ttl_ms, _NOT_BEGUN)
         self._fresh.add(lease)
 
     def keep_alive(self, lease: int) -> None:
-        """Begin the life of a lease anew."""
+        """Restart a lease's TTL."""
         self._drop_deadline(lease)
         self._leases[lease].deadline_ms = _NOT_BEGUN
         self._fresh.add(lease)
 
     def end(self, lease: int) -> list[str]:
-        """Take a lease away; returns its keys in order."""
+        """Remove a lease and return its sorted keys."""
         self._drop_deadline(lease)
         self._fresh.discard(lease)
         return sorted(self._leases.pop(lease).keys)
 
     def attach(self, key: str, lease: int) -> None:
-        """Hang a key on a lease; 0: on none."""
+        """Attach a key to a lease; do nothing for lease 0."""
         if lease:
             self._leases[lease].keys.add(key)
 
     def detach(self, key: str, lease: int) -> None:
-        """Take a key off the lease on which it hangs; 0: it hangs on none."""
+        """Detach a key from its lease; do nothing for lease 0."""
         if lease:
             self._leases[lease].keys.discard(key)
 
     def elapse(self, index: int, previous: int, elapsed_ms: int) -> list[int] | None:
         """
-        Move time.
+        Advance committed time.
 
         :param index: log index of the command.
-        :param previous: log index of the command that it follows.
-        :returns: the leases that are due, in order of deadline and id; None: time that is
-            counted already, nothing is changed.
+        :param previous: log index of the previous time command.
+        :returns: the expired leases, by deadline and ID; None if this interval was already counted
+            and nothing changed.
         """
         if previous != self.time_index:
             return None
@@ -132,15 +132,15 @@ class Leases:
     # -- images -----------------------------------------------------------------------------------
 
     def rows(self) -> tuple[LeaseRow, ...]:
-        """Return the leases without their keys, in order of their ids."""
+        """Return the leases without their keys, sorted by ID."""
         return tuple([(n, x.ttl_ms, x.deadline_ms) for n, x in sorted(self._leases.items())])
 
     @classmethod
     def restored(cls, time_ms: int, time_index: int, rows: Iterable[LeaseRow]) -> Leases:
         """
-        Return the leases of an image; their keys are to be attached.
+        Restore the leases from an image; the caller must attach their keys.
 
-        :raises ImageError: where they contradict each other.
+        :raises ImageError: the leases are inconsistent.
         """
         self = cls()
         self.time_ms, self.time_index = time_ms, time_index

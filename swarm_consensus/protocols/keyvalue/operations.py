@@ -1,5 +1,5 @@
 """
-What can be asked of the key-value store, and what comes back.
+Operations on the key-value store and their results.
 
 Keys are ordered by their Unicode code points, which is the order of their UTF-8 bytes too.
 """
@@ -12,19 +12,18 @@ from typing import Annotated
 from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
 from swarm_consensus.protocols.values import value
 
-# The bounds are part of the state machine: they are the same on every robot.
+# These limits are part of the state machine, so they are identical on every robot.
 KEY_CHARACTERS_MAX = 256
 VALUE_BYTES_MAX = 1 << 20
-# A year. Leases are for what should vanish with its owner.
+# One year. Leases are meant for data that should disappear with its owner.
 TTL_MS_MAX = 366 * 24 * 3600 * 1000
-# Most that one command can move the time of the leases: a leader that was stalled for longer
-# lets them live longer.
+# Maximum time that one command can advance; a longer leader stall extends the leases.
 ELAPSED_MS_MAX = 10_000
-# Keys of one transaction.
+# Maximum number of keys in a transaction.
 TRANSACTION_MAX = 128
 
 ANY = -1
-# Keys that begin so are the package's own. Users do not change them, and see them only by asking.
+# Prefix of the package's own keys. Users cannot change them and see them only on explicit request.
 RESERVED_PREFIX = 'swarm_consensus/'
 
 _CODE_POINT_MAX = 0x10FFFF
@@ -40,9 +39,9 @@ class Item:
 
     :param version: number of changes since the key was created, from 1.
     :param created_index: log index of the change that created it.
-    :param modified_index: log index of its last change; unlike the version, it never repeats after
+    :param modified_index: log index of the last change; unlike the version, it never repeats after
         a deletion.
-    :param lease: the key is deleted when this lease ends; 0: no lease.
+    :param lease: lease whose expiry deletes the key; 0 if there is none.
     """
 
     key: str
@@ -56,11 +55,12 @@ class Item:
 @value
 class Expected:
     """
-    What must hold of a key for an operation to happen; everything that is given must.
+    Preconditions on a key; all given ones must hold for the operation to apply.
 
-    :param version: version of the key; 0: there is no such key; ANY: whatever.
-    :param modified_index: index of its last change; 0: there is no such key; ANY: whatever.
-    :param value: its value; None: whatever.
+    :param version: expected version; 0 if the key must not exist; ANY to skip the check.
+    :param modified_index: expected index of the last change; 0 if the key must not exist; ANY to
+        skip the check.
+    :param value: expected value; None to skip the check.
     """
 
     version: Annotated[int, SIGNED] = ANY
@@ -68,7 +68,7 @@ class Expected:
     value: bytes | None = None
 
     def met_by(self, item: Item | None) -> bool:
-        """Return whether a key stands as expected; None: there is no such key."""
+        """Return whether an item meets the preconditions; None stands for a missing key."""
         version, index, value = self.version, self.modified_index, self.value
         return (
             (version == ANY or version == (0 if item is None else item.version))
@@ -82,7 +82,7 @@ class Put:
     """
     Set a key.
 
-    :param lease: attach the key to this lease, and to no other; 0: to none.
+    :param lease: lease to attach the key to, replacing any other; 0 for no lease.
     """
 
     key: _Key
@@ -93,7 +93,7 @@ class Put:
 
 @value
 class Delete:
-    """Take a key away."""
+    """Delete a key."""
 
     key: _Key
     expected: Expected = Expected()
@@ -102,11 +102,11 @@ class Delete:
 @value
 class Grant:
     """
-    Make a lease.
+    Create a lease.
 
-    :param lease: its id; 0: the store gives one.
-    :param ttl_ms: how long it lives without a KeepAlive, in committed time: at least so long from
-        when it was asked for, and longer while nobody leads.
+    :param lease: ID of the lease; 0 lets the store assign one.
+    :param ttl_ms: minimum lifetime without a KeepAlive, in committed time from the request; longer
+        while there is no leader.
     """
 
     ttl_ms: int
@@ -115,14 +115,14 @@ class Grant:
 
 @value
 class KeepAlive:
-    """Let a lease live for its whole ttl again."""
+    """Renew a lease for its full TTL."""
 
     lease: int
 
 
 @value
 class Revoke:
-    """End a lease and delete its keys."""
+    """Revoke a lease and delete its keys."""
 
     lease: int
 
@@ -132,7 +132,7 @@ Operation = Put | Delete | Grant | KeepAlive | Revoke
 
 @value
 class Check:
-    """See how a key stands, and change nothing."""
+    """Check a key's preconditions without changing it."""
 
     key: _Key
     expected: Expected
@@ -144,9 +144,9 @@ KeyOperation = Put | Delete | Check
 @value
 class Transaction:
     """
-    Do something with several keys, or with none of them: all must stand as expected before it.
+    Atomic operation on several keys, applied only if all preconditions hold.
 
-    :param operations: each key once.
+    :param operations: the operations, at most one per key.
     """
 
     operations: Annotated[
@@ -156,28 +156,28 @@ class Transaction:
 
 
 class ResultStatus(IntEnum):
-    """The result of an operation; the numbers are in snapshots."""
+    """Status of an operation; the values are stored in snapshots."""
 
     DONE = 1
-    CONFLICT = 2  # the key does not stand as expected; the result says how it does
+    CONFLICT = 2  # a precondition failed; the result has the key's current state
     NOT_FOUND = 3  # no such key to delete
-    LEASE_NOT_FOUND = 4  # no such lease: it was never granted, or has ended
-    LEASE_EXISTS = 5  # there is a lease of this id
-    FULL = 6  # a bound of the store is reached
-    INVALID = 7  # a key, value or ttl out of its bounds
-    SESSION_EXPIRED = 8  # whether it happened before is forgotten; now it did not
+    LEASE_NOT_FOUND = 4  # the lease was never granted or has ended
+    LEASE_EXISTS = 5  # a lease with this ID exists
+    FULL = 6  # a store limit is reached
+    INVALID = 7  # a key, value or TTL is out of bounds
+    SESSION_EXPIRED = 8  # not applied now, and whether it was applied earlier is no longer known
 
 
 @value
 class Result:
     """
-    What one operation did.
+    Result of one operation.
 
-    :param index: log index of the entry that did it.
-    :param version: version of the key afterwards; 0: there is no such key.
-    :param modified_index: index of the key's last change; 0: there is no such key.
+    :param index: log index of the operation's entry.
+    :param version: version of the key afterward; 0 if it does not exist.
+    :param modified_index: index of the key's last change; 0 if it does not exist.
     :param lease: the lease that was granted, kept alive or revoked.
-    :param ttl_ms: its ttl.
+    :param ttl_ms: TTL of that lease.
     """
 
     status: ResultStatus
@@ -189,12 +189,12 @@ class Result:
 
 
 def key_after(key: str) -> str:
-    """Return the least key that is greater than `key`, where a page that ends with it goes on."""
+    """Return the smallest key greater than `key`, at which the next page starts."""
     return key + '\0'
 
 
 def prefix_end(prefix: str) -> str:
-    """Return the end of the range of the keys that begin with `prefix`; '': no end."""
+    """Return the end of the key range with `prefix`, or '' if it is unbounded."""
     for place in range(len(prefix) - 1, -1, -1):
         code = ord(prefix[place]) + 1
         if code in _SURROGATES:

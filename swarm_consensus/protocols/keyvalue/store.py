@@ -1,4 +1,4 @@
-"""The store: keys in order, each with its versions; leases that take their keys with them."""
+"""The store: ordered, versioned keys, and leases that delete their keys on expiry."""
 
 from __future__ import annotations
 
@@ -32,15 +32,15 @@ from swarm_consensus.protocols.keyvalue.operations import (
 from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
 from swarm_consensus.protocols.values import value
 
-# Bounds of the whole store; part of the state machine, the same on every robot. Together with the
-# sessions and the history of decisions it stays well below the largest snapshot (64 MiB).
+# Limits of the whole store; part of the state machine, so equal on every robot. With the sessions
+# and decision history, it stays well below the maximum snapshot size (64 MiB).
 KEYS_MAX = 100_000
 STORE_BYTES_MAX = 32 << 20
-# What one key costs beside its characters and its value.
+# Bytes charged per key in addition to its name and value.
 ITEM_OVERHEAD_BYTES = 200
 
 _MANY = Bounds(length_max=KEYS_MAX)
-# To look a member up in its Enum takes as long as the rest of the line, and most commands are puts.
+# Cached because enum lookups are slow and most commands are puts.
 _DONE = ResultStatus.DONE
 _PUT = EventKind.PUT
 _WHATEVER = Expected()
@@ -53,12 +53,12 @@ Events = list[Event]
 @value
 class KeyValueImage:
     """
-    A whole store; equal stores have equal images.
+    State image of a store; equal stores have equal images.
 
     :param time_ms: committed time.
-    :param time_index: log index of the command that moved it last.
-    :param items: in order of their keys.
-    :param leases: (id, ttl in ms, deadline or -1) in order of their ids.
+    :param time_index: log index of the command that last advanced the time.
+    :param items: the items, sorted by key.
+    :param leases: (ID, TTL in ms, deadline or -1), sorted by ID.
     """
 
     time_ms: int
@@ -70,9 +70,9 @@ class KeyValueImage:
 @value
 class Page:
     """
-    Part of a range of keys.
+    One page of a key range.
 
-    :param more: there are more keys in the range, from `key_after` the last one of these.
+    :param more: whether the range has more keys, starting at `key_after` of the last one.
     """
 
     items: tuple[Item, ...]
@@ -81,10 +81,10 @@ class Page:
 
 class KeyValueStore:
     """
-    The store.
+    The key-value store.
 
     :ivar leases: the leases and committed time.
-    :ivar _keys: in order.
+    :ivar _keys: all keys, sorted.
     """
 
     def __init__(self) -> None:
@@ -99,19 +99,19 @@ class KeyValueStore:
     # -- reading ----------------------------------------------------------------------------------
 
     def get(self, key: str) -> Item | None:
-        """Return a key as it stands."""
+        """Return a key's current item, or None."""
         return self._items.get(key)
 
     def range(self, first: str, last: str, count_max: int, value_bytes_max: int) -> Page:
         """
         Return the keys k with `first` <= k < `last`, in order.
 
-        Those of the package itself are left out, unless `first` is one of them.
+        Reserved keys are omitted unless `first` has the reserved prefix.
 
-        :param last: '': no end.
-        :param count_max: most keys returned.
-        :param value_bytes_max: most bytes of values returned; one key comes in any case, so that
-            whoever reads on always gets further.
+        :param last: exclusive upper bound; '' for no bound.
+        :param count_max: maximum number of keys returned.
+        :param value_bytes_max: maximum bytes of values returned; the first key is always returned,
+            so that paging makes progress.
         """
         keys = self._keys
         place = bisect_left(keys, first)
@@ -136,13 +136,13 @@ class KeyValueStore:
 
     def apply(self, index: int, operation: Operation) -> tuple[Result, Sequence[Event]]:
         """
-        Do one operation.
+        Apply one operation.
 
-        :param index: log index of the entry that asks for it.
-        :returns: what it did, and the changes of keys, in order.
+        :param index: log index of the operation's entry.
+        :returns: the result and the ordered key changes.
         """
         events: Events = []
-        # By far the most.
+        # Puts are by far the most common operation.
         if isinstance(operation, Put):
             result = self._put(index, operation, events)
         elif isinstance(operation, Delete):
@@ -157,9 +157,10 @@ class KeyValueStore:
         self, index: int, operations: Sequence[KeyOperation]
     ) -> tuple[Result, Sequence[Event]]:
         """
-        Do something with several keys, or with none of them; see `apply`.
+        Apply operations on several keys atomically; see `apply`.
 
-        :returns: where a key does not stand as expected, how it does.
+        :returns: the result and changes; if a precondition fails, the result has that key's current
+            state.
         """
         if len({operation.key for operation in operations}) < len(operations) or not operations:
             return Result(ResultStatus.INVALID, index), ()
@@ -183,7 +184,7 @@ class KeyValueStore:
         if more and (count > KEYS_MAX or size > STORE_BYTES_MAX):
             return Result(ResultStatus.FULL, index), ()
         events: Events = []
-        # What frees room comes first: no bound is touched on the way.
+        # Apply deletions first, so that no limit is exceeded temporarily.
         for operation in sorted(operations, key=lambda each: isinstance(each, Put)):
             if isinstance(operation, Delete) and operation.key in self._items:
                 self._delete(index, Delete(operation.key), events)
@@ -193,10 +194,10 @@ class KeyValueStore:
 
     def elapse(self, index: int, previous: int, elapsed_ms: int) -> tuple[bool, Sequence[Event]]:
         """
-        Move committed time, and end the leases that are due.
+        Advance committed time and expire the leases that are due.
 
-        :param previous: log index of the command that moved it last, as its leader knew it.
-        :returns: whether it counted, and the keys that went with their leases, in order.
+        :param previous: log index of the previous time command, as known to the leader.
+        :returns: whether time advanced, and the ordered events for the expired keys.
         """
         due = self.leases.elapse(index, previous, elapsed_ms)
         events: Events = []
@@ -224,7 +225,7 @@ class KeyValueStore:
         return self._set(index, put, before, events)
 
     def _set(self, index: int, put: Put, before: Item | None, events: Events) -> Result:
-        """Set a key for which there is room."""
+        """Set a key after the limits have been checked."""
         key, value, lease = put.key, put.value, put.lease
         if before is None:
             self._bytes += len(key) + len(value) + ITEM_OVERHEAD_BYTES
@@ -288,7 +289,7 @@ class KeyValueStore:
     # -- images -----------------------------------------------------------------------------------
 
     def image(self) -> KeyValueImage:
-        """Return the whole store."""
+        """Return the state image of the store."""
         items = self._items
         rows = [
             (x.key, x.value, x.version, x.created_index, x.modified_index, x.lease)
@@ -300,10 +301,10 @@ class KeyValueStore:
     @classmethod
     def restored(cls, image: KeyValueImage, index: int) -> KeyValueStore:
         """
-        Return the store of an image.
+        Restore a store from an image.
 
-        :param index: log index at which it was taken.
-        :raises ImageError: where the image contradicts itself.
+        :param index: log index at which the image was taken.
+        :raises ImageError: the image is inconsistent.
         """
         self = cls()
         self.leases = Leases.restored(image.time_ms, image.time_index, image.leases)

@@ -1,9 +1,9 @@
 """
-Watches: the changes of keys as they happen, told to those who asked, at one robot.
+Watches: delivery of key changes to one robot's subscribers.
 
-No part of the replicated state: each robot keeps the newest changes, bounded in number and bytes,
-and each watch is a place in them. What a watch has not taken yet costs nothing beside; one that
-lags so far that its place is dropped ends, and says where it can go on.
+Watches are not replicated. Each robot buffers the newest changes, bounded in count and bytes, and
+each watch is a cursor into that buffer, so a backlog costs no extra memory. A watch whose position
+is evicted ends and reports where it can resume.
 """
 
 from __future__ import annotations
@@ -19,25 +19,25 @@ EVENTS_MAX = 10_000
 EVENT_BYTES_MAX = 16 << 20
 EVENT_OVERHEAD_BYTES = 200
 WATCHES_MAX = 256
-# Most that is told to a watch and not taken yet.
+# Maximum number of delivered but unconsumed events per watch.
 UNTAKEN_MAX = 1_000
 
 
 class EventKind(IntEnum):
-    """What happened to a key."""
+    """Type of a key change."""
 
     PUT = 1
     DELETE = 2
-    EXPIRED = 3  # its lease came to its end
+    EXPIRED = 3  # the key's lease expired
 
 
 @value
 class Event:
     """
-    One change of a key. A lease that ends takes all its keys at one index.
+    One change of a key. All keys of an ending lease are deleted at the same index.
 
-    :param value: after a PUT; else empty.
-    :param version: of the key afterwards; 0: it is gone.
+    :param value: the new value for a PUT; otherwise empty.
+    :param version: version of the key afterward; 0 if it was deleted.
     :param index: log index of the change.
     """
 
@@ -49,20 +49,20 @@ class Event:
 
 
 class WatchEnd(Enum):
-    """Why a watch ended."""
+    """Reason why a watch ended."""
 
-    COMPACTED = 'compacted'  # the changes it asks for are no longer kept here
-    TOO_SLOW = 'too_slow'  # what it had not taken yet had to be dropped
-    TOO_MANY = 'too_many'  # this robot serves as many watches as it can
+    COMPACTED = 'compacted'  # the requested changes are no longer buffered
+    TOO_SLOW = 'too_slow'  # undelivered events had to be dropped
+    TOO_MANY = 'too_many'  # this robot has reached its watch limit
 
 
 @value
 class WatchEnded:
     """
-    The end of a watch.
+    Notification that a watch has ended.
 
-    :param from_index: the oldest index from which a watch can go on. Between what it was told and
-        this index changes are lost: read the range, then watch behind the index of the read.
+    :param from_index: oldest index from which a watch can resume. Undelivered changes before it are
+        lost: read the range, then watch from after the read's index.
     """
 
     key: int
@@ -72,10 +72,10 @@ class WatchEnded:
 
 class _Watch:
     """
-    One watch.
+    State of one watch.
 
-    :ivar place: number of the next event to look at.
-    :ivar untaken: events told and not taken yet.
+    :ivar place: number of the next event to examine.
+    :ivar untaken: number of events delivered but not yet consumed.
     """
 
     __slots__ = ('first', 'from_index', 'last', 'place', 'untaken')
@@ -95,18 +95,18 @@ class _Watch:
         )
 
     def wants_all_from(self, event: Event) -> bool:
-        """Whether it wants this event and all that follow, as most watches do that stand here."""
+        """Return whether the watch matches this event and all later ones (the common case)."""
         return not self.first and not self.last and event.index >= self.from_index
 
 
 class Watches:
     """
-    The newest changes, and who watches them.
+    Buffer of the newest changes, and the watches on it.
 
-    :param from_index: log index from which on changes will be told to it.
+    :param from_index: log index of the first change that the buffer will receive.
     :ivar from_index: the oldest log index from which all changes are kept.
-    :ivar _sizes: the bytes that each event counts for.
-    :ivar _dropped: number of events that were kept once: the number of the first one kept.
+    :ivar _sizes: accounted size of each event in bytes.
+    :ivar _dropped: number of evicted events, which is also the number of the first buffered one.
     """
 
     def __init__(self, from_index: int = 1) -> None:
@@ -120,17 +120,17 @@ class Watches:
 
     @property
     def news(self) -> bool:
-        """Return whether there may be something that `take` would tell somebody."""
+        """Return whether `take` may have events to deliver."""
         return self._news and bool(self._watches)
 
     def add(self, key: int, first: str, last: str, from_index: int) -> WatchEnded | None:
         """
-        Begin to watch the keys k with `first` <= k < `last`.
+        Start watching the keys k with `first` <= k < `last`.
 
-        :param key: names the watch at this robot; one that it named before is cancelled.
-        :param last: '': no end.
-        :param from_index: log index from which on changes are told.
-        :returns: why there is no such watch; None: there is.
+        :param key: local ID of the watch; an existing watch with this ID is cancelled.
+        :param last: exclusive upper bound; '' for no bound.
+        :param from_index: log index of the first change to deliver.
+        :returns: the reason if the watch was refused; otherwise None.
         """
         self._watches.pop(key, None)
         if len(self._watches) >= WATCHES_MAX:
@@ -142,19 +142,19 @@ class Watches:
         return None
 
     def cancel(self, key: int) -> None:
-        """End a watch, if there is one of this key; it is told nothing more."""
+        """Cancel the watch with this key, if any, without a notification."""
         self._watches.pop(key, None)
 
     def taken(self, key: int, count: int) -> None:
-        """Note that somebody has taken `count` more of the events that a watch was told."""
+        """Record that the subscriber has consumed `count` more events."""
         watch = self._watches.get(key)
         if watch is not None:
             watch.untaken = max(0, watch.untaken - max(0, count))
-            # There is room again for what waited for it.
+            # The watch can now receive events that were held back.
             self._news = True
 
     def happened(self, events: Collection[Event]) -> list[WatchEnded]:
-        """Keep the changes of log entries, in order; returns the watches that end by that."""
+        """Buffer changes in log order; return the watches that end as a result."""
         sizes = [len(event.key) + len(event.value) + EVENT_OVERHEAD_BYTES for event in events]
         self._events.extend(events)
         self._sizes.extend(sizes)
@@ -171,12 +171,12 @@ class Watches:
             if watch.place < self._dropped
             and any(map(watch.wants, dropped[max(0, watch.place - first) :]))
         ]
-        # An index of which one change is gone is no place to begin at.
+        # A watch cannot start at an index that is partly evicted.
         self.from_index = dropped[-1].index + 1
         return [self._end(key, WatchEnd.TOO_SLOW) for key in sorted(slow)] if slow else []
 
     def _drop_oldest(self) -> list[Event]:
-        """Return the oldest changes, for which there is no room any more."""
+        """Evict and return the oldest changes that exceed the limits."""
         events, sizes = self._events, self._sizes
         dropped = []
         while len(events) > EVENTS_MAX or self._bytes > EVENT_BYTES_MAX:
@@ -190,9 +190,9 @@ class Watches:
 
     def jumped(self, index: int) -> list[WatchEnded]:
         """
-        Note that the store came to `index` by a snapshot: what happened before is not known.
+        Record that a snapshot moved the store to `index`, skipping earlier changes.
 
-        :returns: the watches that end by that.
+        :returns: the watches that end as a result.
         """
         self._dropped += len(self._events)
         self._events.clear()
@@ -206,9 +206,9 @@ class Watches:
 
     def take(self) -> list[tuple[int, tuple[Event, ...]]]:
         """
-        Return what is to be told now: the key of each watch with its events, in order.
+        Return each watch's key with the ordered events to deliver now.
 
-        Each watch is told each of its events once, and only so many as it has room for.
+        Each event is delivered once per watch, up to the watch's limit of unconsumed events.
         """
         self._news = False
         end = self._dropped + len(self._events)
@@ -222,7 +222,7 @@ class Watches:
 
     def _next(self, watch: _Watch, end: int) -> tuple[Event, ...]:
         start = max(watch.place, self._dropped)
-        # From the right: most watches stand near the end of thousands of events.
+        # Iterate from the end, because most watches are near the end of thousands of events.
         fresh = list(itertools.islice(reversed(self._events), end - start))
         fresh.reverse()
         watch.place = end

@@ -1,10 +1,9 @@
 """
-Histories of missions, and what may happen to them, as a state machine.
+State machine for mission histories and the operations on them.
 
-Deterministic: determined by the operations it is given, in order, and by committed time. It knows
-nothing of the code of missions (swarm_consensus/missions): commands come from their workers, and
-what the world does to them (times that run out, robots that go, children that end) happens here,
-at every robot alike.
+The state depends only on the sequence of operations and on committed time. It is independent of
+mission code (swarm_consensus/missions): workers submit the commands, and external events (timeouts,
+robot failures, finished children) are applied here identically on every robot.
 """
 
 from swarm_consensus.protocols.missions.operations import (

@@ -1,8 +1,8 @@
 """
-Activities: begun by one robot at a time, ended once, and done again where that is allowed.
+Activities: run by one robot at a time, finished once, and retried where allowed.
 
-Of an attempt whose robot is gone, or which took too long, nobody knows how far it came. What then
-happens is what the author declared (`Delivery`); that it happened is in the history.
+If an attempt times out or its robot is lost, its progress is unknown. The author's `Delivery`
+policy decides what happens next, and the history records it.
 """
 
 from __future__ import annotations
@@ -42,20 +42,20 @@ _TIMEOUTS = {
 
 
 class Table(Protocol):
-    """The missions that activities are done for."""
+    """Interface to the mission table that owns the activities."""
 
     timers: Timers
     bounds_each_start: bool
 
     def record(self, row: MissionRow, event: Event) -> None:
-        """Put an event into the history of a mission."""
+        """Append an event to a mission's history."""
 
     def touch(self, row: MissionRow) -> None:
-        """Note that something has happened to a mission."""
+        """Mark a mission as changed."""
 
 
 class Activities:
-    """What is done for the missions of a table."""
+    """Activity handling for the missions in a table."""
 
     def __init__(self, table: Table) -> None:
         self._table = table
@@ -63,7 +63,7 @@ class Activities:
     def apply(
         self, row: MissionRow, asked: StartActivity | EndActivity | Heartbeat, alive: Alive
     ) -> MissionResultStatus:
-        """Do what a robot says of an attempt."""
+        """Apply a robot's report about an attempt."""
         attempt = asked.attempt
         activity = row.activities.get(attempt.activity)
         if (
@@ -96,7 +96,7 @@ class Activities:
         return MissionResultStatus.DONE
 
     def schedule(self, row: MissionRow, event: ActivityScheduled) -> None:
-        """Have an activity done."""
+        """Schedule an activity."""
         row.activities[event.number] = Activity(event)
         if event.schedule_to_start_ms:
             self._table.timers.arm(
@@ -104,7 +104,7 @@ class Activities:
             )
 
     def _await_start(self, row: MissionRow, activity: Activity) -> None:
-        """Bound the time until a further attempt begins; what keeps a robot has its own rule."""
+        """Arm the start timeout for a retry; the robot-reserving activity is exempt."""
         scheduled = activity.scheduled
         bounded = scheduled.schedule_to_start_ms and scheduled.name != ROBOT_ACTIVITY
         if self._table.bounds_each_start and bounded:
@@ -116,7 +116,7 @@ class Activities:
             )
 
     def begin(self, row: MissionRow, number: int, robot: str, lease: int) -> None:
-        """Note that a robot begins an attempt; nothing where it is not ready."""
+        """Record that a robot starts an attempt; do nothing if the activity is not ready."""
         activity = row.activities.get(number)
         if activity is None or activity.state is not ActivityState.READY:
             return
@@ -130,7 +130,7 @@ class Activities:
             timers.arm(mission, TimerKind.HEARTBEAT, number, scheduled.heartbeat_ms)
 
     def ask_to_end(self, row: MissionRow, number: int) -> None:
-        """Ask an activity to end; one that is not running has ended by that."""
+        """Request cancellation of an activity; one that is not running ends immediately."""
         activity = row.activities.get(number)
         if activity is None or activity.cancel_asked:
             return
@@ -140,7 +140,7 @@ class Activities:
             self._table.record(row, ActivityCancelled(number))
 
     def rang(self, row: MissionRow, what: TimerKind, number: int) -> None:
-        """Note that a time has passed that an activity waits for."""
+        """Handle an expired timer of an activity."""
         activity = row.activities.get(number)
         if activity is None:
             return
@@ -163,7 +163,7 @@ class Activities:
             self._again(row, activity, wait=True)
 
     def lose(self, row: MissionRow, alive: Alive) -> bool:
-        """Give up the attempts of robots that are gone; returns whether there were any."""
+        """Abort the attempts of lost robots; return whether there were any."""
         lost = [
             activity
             for activity in row.activities.values()
@@ -174,7 +174,7 @@ class Activities:
         return bool(lost)
 
     def _lost(self, row: MissionRow, activity: Activity, wait: bool) -> None:
-        """Give up an attempt of which nobody knows how far it came."""
+        """Abort an attempt whose progress is unknown."""
         number = activity.scheduled.number
         final = activity.scheduled.delivery is Delivery.AT_MOST_ONCE or self._was_last(activity)
         self._table.record(row, ActivityLost(number, activity.attempt, final))

@@ -1,4 +1,4 @@
-"""What an author says of an activity: who runs it, and what follows if that fails."""
+"""Activity policies: which robot runs an activity, and what happens on failure."""
 
 from __future__ import annotations
 
@@ -17,38 +17,38 @@ from swarm_consensus.protocols.missions.bounds import Duration as _Duration
 from swarm_consensus.protocols.missions.bounds import Name as _Name
 from swarm_consensus.protocols.values import value
 
-# A robot choice: whichever robot is free and able.
+# Robot choice that selects any free, capable robot.
 ANY_ROBOT = '*'
-# Name of the activity by which a mission has a robot (missions/robots.py), and the kind of the
-# error with which it ends where the robot is taken off duty.
+# Name of the activity that reserves a robot for a mission (missions/robots.py), and its error kind
+# if the robot is taken off duty.
 ROBOT_ACTIVITY = 'swarm_consensus.robot'
 OFF_DUTY = 'OffDuty'
-# Kind of the error of an AT_MOST_ONCE activity that a stop has interrupted.
+# Error kind of an AT_MOST_ONCE activity that was interrupted by a stop.
 FLEET_STOP = 'FleetStop'
 
 
 class Delivery(IntEnum):
     """
-    What an activity may do when nobody can say whether it has run; the numbers are in the log.
+    Policy for an activity with an unknown outcome; the values are stored in the log.
 
-    The robot that had begun it is gone, or did not end it in time.
+    The outcome is unknown if the robot that started it is lost or did not finish in time.
     """
 
-    IDEMPOTENT = 1  # it runs again, with the same token, by which it has its effect once
-    AT_LEAST_ONCE = 2  # it runs again, and its report says that it may have run before
-    AT_MOST_ONCE = 3  # it does not; the mission is told that nobody knows
+    IDEMPOTENT = 1  # retried with the same token, so that it takes effect once
+    AT_LEAST_ONCE = 2  # retried, and its report says that it may have run before
+    AT_MOST_ONCE = 3  # not retried; the mission is told that the outcome is unknown
 
 
 @value
 class Retry:
     """
-    When an activity that failed runs again.
+    Retry policy for a failed activity.
 
-    :param attempts_max: how often it runs at most; 1: it does not run again.
-    :param first_ms: time before the second attempt.
-    :param factor_percent: each of the later ones takes so much of the one before.
-    :param longest_ms: longest of these times.
-    :param final_kinds: kinds of errors after which it does not run again.
+    :param attempts_max: maximum number of attempts; 1 disables retries.
+    :param first_ms: delay before the second attempt.
+    :param factor_percent: each later delay as a percentage of the previous one.
+    :param longest_ms: maximum delay.
+    :param final_kinds: error kinds that are not retried.
     """
 
     attempts_max: _Attempt = 5
@@ -69,13 +69,13 @@ class Retry:
         attempts: int = 5,
         final: Iterable[str] = (),
     ) -> Retry:
-        """Return when to run again in seconds: `Retry.after(0.5, attempts=3)`."""
+        """Create a policy from delays in seconds: `Retry.after(0.5, attempts=3)`."""
         return cls(
             attempts, round(first * 1000), round(factor * 100), round(longest * 1000), tuple(final)
         )
 
     def backoff_ms(self, attempt: int) -> int:
-        """Return the time between the end of an attempt (from 1) and the next one."""
+        """Return the delay between an attempt (numbered from 1) and the next."""
         backoff_ms = self.first_ms
         for _ in range(attempt - 1):
             if backoff_ms >= self.longest_ms or self.factor_percent == 100:

@@ -1,14 +1,14 @@
 """
-What stands in the history of a mission, and will for years: facts, in the order of the log.
+Events in a mission's history, in log order; they may be stored for years.
 
-Events are of two kinds. *Commands* are what the mission's code asked for; its worker appends them,
-and the code, run again, asks for the same ones in the same order. *Facts* are what happened to it;
-the code learns of them in the order in which they stand. A command waits for its turn, so facts
-may stand between what the code was told and the command that followed from it; that changes
-nothing, because what the code asks for depends on the facts before and on nothing else.
+There are two kinds of events. *Commands* are requests from the mission's code. Its worker appends
+them, and a replay issues the same ones in the same order. *Facts* are things that happened to the
+mission, delivered to the code in history order. Appending takes time, so other facts may appear
+between a fact and the command it caused. This is harmless, because a command depends only on the
+facts delivered before it.
 
-Commands but markers are numbered from 1 in the order in which the code asked: the number is the
-name of an activity, a timer or a child in its mission.
+Commands other than markers are numbered from 1 in request order. The number identifies an activity,
+timer or child within its mission.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from swarm_consensus.protocols.values import value
 
 
 class Timeout(IntEnum):
-    """Which time ran out; the numbers are in the log."""
+    """Type of an expired timeout; the values are stored in the log."""
 
     SCHEDULE_TO_START = 1
     START_TO_CLOSE = 2
@@ -45,12 +45,12 @@ class MissionStatus(IntEnum):
     COMPLETED = 2
     FAILED = 3
     CANCELLED = 4
-    # Its code does something else than its history says; it waits for other code.
+    # The code diverged from the history; the mission waits for different code.
     NONDETERMINISTIC = 5
 
     @property
     def closed(self) -> bool:
-        """Whether it has ended for good."""
+        """Whether this status is final."""
         return self in (MissionStatus.COMPLETED, MissionStatus.FAILED, MissionStatus.CANCELLED)
 
 
@@ -60,11 +60,11 @@ class MissionStatus(IntEnum):
 @value
 class MissionStarted:
     """
-    A run begins; always the first event.
+    Start of a run; always the first event.
 
-    :param run: from 1; each `continue_as_new` begins another one.
-    :param parent: mission whose child it is; '': of none.
-    :param parent_number: the child's number there.
+    :param run: run number, from 1; each `continue_as_new` starts a new run.
+    :param parent: ID of the parent mission; '' if there is none.
+    :param parent_number: this child's number in the parent.
     """
 
     name: Name
@@ -77,9 +77,9 @@ class MissionStarted:
 @value
 class WorkerChanged:
     """
-    Another robot, or another boot of it, runs the code from here on.
+    Another robot, or another boot of the same robot, now runs the code.
 
-    :param epoch: fencing number: whoever has a lower one appends nothing any more.
+    :param epoch: fencing number; appends with a lower one are refused.
     """
 
     robot: str
@@ -89,9 +89,9 @@ class WorkerChanged:
 @value
 class ActivityStarted:
     """
-    A robot has begun an attempt; nobody else begins the same one.
+    A robot has exclusively started an attempt.
 
-    :param lease: of the robot's boot; when it ends, the attempt is lost.
+    :param lease: lease of the robot's boot; when it expires, the attempt is lost.
     """
 
     activity: int
@@ -102,7 +102,7 @@ class ActivityStarted:
 
 @value
 class ActivityCompleted:
-    """An attempt has ended well."""
+    """An attempt has succeeded."""
 
     activity: int
     attempt: AttemptNumber
@@ -112,10 +112,10 @@ class ActivityCompleted:
 @value
 class ActivityFailed:
     """
-    An attempt has ended with an error.
+    An attempt has failed.
 
-    :param kind: kind of the error, as retries know it.
-    :param final: the code is told; else it runs again.
+    :param kind: error kind, as matched by the retry policy.
+    :param final: whether the failure is reported to the code instead of being retried.
     """
 
     activity: int
@@ -127,7 +127,7 @@ class ActivityFailed:
 
 @value
 class ActivityTimedOut:
-    """An attempt took too long; `final` as in ActivityFailed."""
+    """An attempt has timed out; `final` is as in ActivityFailed."""
 
     activity: int
     attempt: AttemptNumber
@@ -138,9 +138,9 @@ class ActivityTimedOut:
 @value
 class ActivityLost:
     """
-    Nobody knows how far an attempt came: its robot is gone, or has lost what did it.
+    An attempt's outcome is unknown: its robot is gone or has lost its executor.
 
-    `final` as in ActivityFailed.
+    `final` is as in ActivityFailed.
     """
 
     activity: int
@@ -150,21 +150,21 @@ class ActivityLost:
 
 @value
 class ActivityCancelled:
-    """An activity has ended because it was asked to."""
+    """An activity was cancelled on request."""
 
     activity: int
 
 
 @value
 class TimerFired:
-    """The time of a timer has passed."""
+    """A timer has expired."""
 
     timer: int
 
 
 @value
 class SignalReceived:
-    """Somebody told the mission something."""
+    """The mission has received a signal."""
 
     name: Name
     payload: Payload
@@ -173,10 +173,10 @@ class SignalReceived:
 @value
 class ChildEnded:
     """
-    A child has ended.
+    A child mission has finished.
 
-    :param result: where it completed.
-    :param kind: of the error, where it failed.
+    :param result: the result, if the child completed.
+    :param kind: the error kind, if the child failed.
     """
 
     child: int
@@ -188,7 +188,7 @@ class ChildEnded:
 
 @value
 class CancelRequested:
-    """Somebody asked the mission to end."""
+    """Cancellation of the mission was requested."""
 
     reason: Text
 
@@ -199,12 +199,13 @@ class CancelRequested:
 @value
 class ActivityScheduled:
     """
-    The code asks for an activity.
+    The code schedules an activity.
 
-    :param robot: who is to run it; '': the mission's worker, ANY_ROBOT: whoever can.
-    :param schedule_to_start_ms: most time before its first attempt begins; 0: no bound.
-    :param start_to_close_ms: most time that one attempt may take; 0: no bound.
-    :param heartbeat_ms: most time between two signs of life; 0: it gives none.
+    :param robot: robot that must run it; '' for the mission's worker, ANY_ROBOT for any capable
+        robot.
+    :param schedule_to_start_ms: maximum time until the first attempt starts; 0 for no limit.
+    :param start_to_close_ms: maximum duration of one attempt; 0 for no limit.
+    :param heartbeat_ms: maximum time between heartbeats; 0 if the activity sends none.
     """
 
     number: int
@@ -220,7 +221,7 @@ class ActivityScheduled:
 
 @value
 class ActivityCancelRequested:
-    """The code asks an activity to end."""
+    """The code requests cancellation of an activity."""
 
     number: int
     activity: int
@@ -228,7 +229,7 @@ class ActivityCancelRequested:
 
 @value
 class TimerStarted:
-    """The code asks to be told when a time has passed."""
+    """The code starts a timer."""
 
     number: int
     duration_ms: Duration
@@ -236,7 +237,7 @@ class TimerStarted:
 
 @value
 class TimerCancelled:
-    """The code no longer waits for a timer."""
+    """The code cancels a timer."""
 
     number: int
     timer: int
@@ -244,7 +245,7 @@ class TimerCancelled:
 
 @value
 class ChildStarted:
-    """The code asks for a mission of its own."""
+    """The code starts a child mission."""
 
     number: int
     name: Name
@@ -253,7 +254,7 @@ class ChildStarted:
 
 @value
 class ChildCancelRequested:
-    """The code asks a child to end."""
+    """The code requests cancellation of a child mission."""
 
     number: int
     child: int
@@ -261,7 +262,7 @@ class ChildCancelRequested:
 
 @value
 class SideEffectRecorded:
-    """What a side effect gave, when it happened; the code is told it by this event."""
+    """The recorded result of a side effect, which this event delivers to the code."""
 
     number: int
     value: Payload
@@ -270,9 +271,9 @@ class SideEffectRecorded:
 @value
 class VersionMarked:
     """
-    A marker: from here on the code does what its version says.
+    Marker of the code version that applies from this point on.
 
-    Not numbered, and looked for by its name: code may stop asking for it.
+    Markers are unnumbered and looked up by name, so code may stop requesting them.
     """
 
     change: Name
@@ -289,7 +290,7 @@ class MissionCompleted:
 
 @value
 class MissionFailed:
-    """The code has raised, and what it had to compensate is done."""
+    """The code has raised an exception and its compensation has finished."""
 
     number: int
     kind: Name
@@ -298,7 +299,7 @@ class MissionFailed:
 
 @value
 class MissionCancelled:
-    """The code has ended because it was asked to."""
+    """The code has finished because of a cancellation request."""
 
     number: int
     message: Text
@@ -307,9 +308,9 @@ class MissionCancelled:
 @value
 class MissionContinued:
     """
-    The code goes on as a new run with a new history.
+    The code continues as a new run with a new history.
 
-    :param signals: those that it has not read.
+    :param signals: the unread signals.
     """
 
     number: int
@@ -389,7 +390,7 @@ AnyCommandEvent = Annotated[MissionCommandEvent, Kinds(COMMANDS)]
 @value
 class Recorded:
     """
-    An event where it stands in a history.
+    An event as recorded in a history.
 
     :param time_ms: committed time when it was appended.
     """
@@ -399,7 +400,7 @@ class Recorded:
 
 
 def event_bytes(event: Event) -> int:
-    """Return what an event counts for where memory is bounded."""
+    """Return an event's size in bytes, as counted toward the memory limits."""
     size = _OVERHEAD_BYTES
     for name in _SIZED.get(type(event), ()):
         size += len(getattr(event, name))

@@ -1,10 +1,10 @@
 """
-What can be asked of the missions of a swarm, and what comes back.
+Operations on missions and their results.
 
-Who runs a mission's code is its *worker*: a robot with a lease of the key-value store. When the
-lease has ended another robot may claim the mission, which gives it a higher *epoch*; whatever a
-worker of a lower epoch still appends is refused. And each append says how many commands there are
-in the history before it, so that nothing is appended twice, or after something that was not seen.
+A mission's *worker* is the robot that runs its code, and holds a lease in the key-value store. Once
+the lease expires, another robot may claim the mission, which increments its *epoch*; appends from a
+lower epoch are refused. Each append also states how many commands precede it, so nothing is
+appended twice or after unseen commands.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ from swarm_consensus.protocols.missions.bounds import (
 from swarm_consensus.protocols.missions.events import AnyCommandEvent
 from swarm_consensus.protocols.values import value
 
-# The format that brought `Pause`, and how long one `Pause` lasts, in committed time.
+# Format version that introduced `Pause`, and the duration of one `Pause` in committed time.
 PAUSE_FORMAT, PAUSE_MS = 13, 3000
 
 
 @value
 class Begin:
     """
-    Begin a mission.
+    Start a mission.
 
     :param mission: name of the mission, unique in the swarm.
-    :param name: of its code.
-    :param robot: its first worker; '': whoever claims it.
-    :param lease: of that robot.
+    :param name: name of the mission's code.
+    :param robot: first worker; '' lets any robot claim the mission.
+    :param lease: lease of that robot.
     """
 
     mission: MissionId
@@ -49,10 +49,10 @@ class Begin:
 @value
 class Claim:
     """
-    Become the worker of a mission whose worker is gone, or which waits for other code.
+    Become the worker of a mission that has lost its worker or needs different code.
 
-    :param epoch: at which the mission stands.
-    :param code: fingerprint of the robot's code of the mission.
+    :param epoch: the mission's current epoch.
+    :param code: fingerprint of the robot's copy of the mission code.
     """
 
     mission: MissionId
@@ -65,13 +65,13 @@ class Claim:
 @value
 class Append:
     """
-    Append what the code asked for.
+    Append commands issued by the mission's code.
 
-    :param epoch: of the worker.
-    :param commands: numbered commands in the history before these.
-    :param length: events in the history that the code has seen, where these end the run: it must
-        have seen all; else it does not count.
-    :param begun: activities among these that the worker begins at once, with its lease.
+    :param epoch: the worker's epoch.
+    :param commands: number of numbered commands that precede these in the history.
+    :param length: number of history events that the code has seen; commands that end the run are
+        refused unless it has seen all.
+    :param begun: activities among these that the worker starts immediately under its lease.
     """
 
     mission: MissionId
@@ -84,7 +84,7 @@ class Append:
 
 @value
 class Attempt:
-    """Which attempt of which activity of which run."""
+    """Identifier of an attempt within a mission, run and activity."""
 
     mission: MissionId
     run: int
@@ -94,7 +94,7 @@ class Attempt:
 
 @value
 class StartActivity:
-    """Begin an attempt, if nobody has."""
+    """Start an attempt unless another robot already has."""
 
     attempt: Attempt
     robot: str
@@ -103,10 +103,10 @@ class StartActivity:
 
 class EndKind(IntEnum):
     """
-    How an attempt ended; the numbers are in the log.
+    Outcome of an attempt; the values are stored in the log.
 
-    UNKNOWN: the robot that ran it is there, and does not know how far it came.
-    STOPPED: a stop interrupted it, and it must not run again; from PAUSE_FORMAT on.
+    UNKNOWN: the robot is alive but does not know how far the attempt got. STOPPED (from
+    PAUSE_FORMAT on): a stop interrupted it, and it must not be retried.
     """
 
     COMPLETED = 1
@@ -119,11 +119,11 @@ class EndKind(IntEnum):
 @value
 class EndActivity:
     """
-    Say how an attempt ended.
+    Report the outcome of an attempt.
 
-    :param robot: that had begun it.
-    :param lease: with which it had.
-    :param kind: of the error, where it failed.
+    :param robot: robot that started the attempt.
+    :param lease: lease under which it was started.
+    :param kind: the error kind, if the attempt failed.
     """
 
     attempt: Attempt
@@ -137,7 +137,7 @@ class EndActivity:
 
 @value
 class Heartbeat:
-    """A sign of life of an attempt, with how far it is; the next attempt is told."""
+    """Heartbeat of an attempt, with progress details that the next attempt receives."""
 
     attempt: Attempt
     robot: str
@@ -147,7 +147,7 @@ class Heartbeat:
 
 @value
 class Signal:
-    """Tell a mission something."""
+    """Send a signal to a mission."""
 
     mission: MissionId
     name: Name
@@ -156,7 +156,7 @@ class Signal:
 
 @value
 class Cancel:
-    """Ask a mission to end."""
+    """Request cancellation of a mission."""
 
     mission: MissionId
     reason: Text
@@ -165,9 +165,9 @@ class Cancel:
 @value
 class Halt:
     """
-    Stop a mission whose code does not fit its history.
+    Halt a mission whose code does not match its history.
 
-    :param epoch: of the worker.
+    :param epoch: the worker's epoch.
     :param code: fingerprint of that code.
     """
 
@@ -179,7 +179,7 @@ class Halt:
 
 @value
 class Forget:
-    """Delete a mission that has ended."""
+    """Delete a finished mission."""
 
     mission: MissionId
 
@@ -191,7 +191,7 @@ class Pause:
 
     It expires by itself, so a robot that dies during a stop leaves nothing paused.
 
-    :param numbers: of the commands that scheduled them.
+    :param numbers: numbers of the commands that scheduled the activities or timers.
     """
 
     mission: MissionId
@@ -229,27 +229,27 @@ AnyOperation = Annotated[Operation, Kinds(OPERATIONS)]
 
 
 class MissionResultStatus(IntEnum):
-    """The result of an operation; the numbers are in snapshots."""
+    """Status of an operation; the values are stored in snapshots."""
 
     DONE = 1
-    EXISTS = 2  # there is a mission of this name
-    NOT_FOUND = 3  # there is none
-    CLOSED = 4  # it has ended
-    FENCED = 5  # another worker has it, or has it still
-    CONFLICT = 6  # its history, or the attempt, does not stand as expected
-    FULL = 7  # a bound is reached
-    INVALID = 8  # it contradicts the history, or itself
-    SESSION_EXPIRED = 9  # whether it happened before is forgotten; now it did not
+    EXISTS = 2  # a mission with this name exists
+    NOT_FOUND = 3  # no such mission
+    CLOSED = 4  # the mission has finished
+    FENCED = 5  # another worker owns the mission
+    CONFLICT = 6  # the history or attempt is not in the expected state
+    FULL = 7  # a limit is reached
+    INVALID = 8  # the operation is inconsistent or contradicts the history
+    SESSION_EXPIRED = 9  # not applied now, and whether it was applied earlier is no longer known
 
 
 @value
 class MissionResult:
     """
-    What one operation did.
+    Result of one operation.
 
-    :param index: log index of the entry that did it.
-    :param epoch: of the mission afterwards.
-    :param length: of its history afterwards.
+    :param index: log index of the operation's entry.
+    :param epoch: the mission's epoch afterward.
+    :param length: length of the mission's history afterward.
     """
 
     status: MissionResultStatus

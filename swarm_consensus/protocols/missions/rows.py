@@ -1,4 +1,4 @@
-"""One mission as the state machine knows it, and as it stands in images."""
+"""State of one mission, in memory and in state images."""
 
 from __future__ import annotations
 
@@ -28,15 +28,15 @@ from swarm_consensus.protocols.missions.events import (
 )
 from swarm_consensus.protocols.values import value
 
-# One operation is looked at as a whole before a history is found too long.
+# The length is checked only after a whole operation, so a history may overshoot the limit.
 _HISTORY_MAX = HISTORY_EVENTS_LIMIT + 2 * APPEND_EVENTS_MAX + 64
 
 
 class ActivityState(IntEnum):
-    """How an activity stands that has not ended; the numbers are in snapshots."""
+    """State of an unfinished activity; the values are stored in snapshots."""
 
-    WAITING = 1  # its next attempt is not due yet
-    READY = 2  # it may be begun
+    WAITING = 1  # the next attempt is not due yet
+    READY = 2  # an attempt may start
     RUNNING = 3
 
 
@@ -45,14 +45,14 @@ _STATES = frozenset(map(int, ActivityState))
 
 class Activity:
     """
-    An activity that has not ended.
+    An unfinished activity.
 
-    :ivar attempt: the one that is running or to be begun, from 1.
-    :ivar robot: that runs it; '': nobody.
-    :ivar lease: of that robot.
-    :ivar cancel_asked: it was asked to end.
-    :ivar repeated: of an earlier attempt nobody knows how far it came.
-    :ivar beat: what the last sign of life said of how far it is.
+    :ivar attempt: number of the running or next attempt, from 1.
+    :ivar robot: robot that runs it; '' if there is none.
+    :ivar lease: lease of that robot.
+    :ivar cancel_asked: whether cancellation was requested.
+    :ivar repeated: whether an earlier attempt has an unknown outcome.
+    :ivar beat: progress details from the last heartbeat.
     """
 
     __slots__ = (
@@ -83,7 +83,7 @@ ActivityRow = tuple[int, int, int, str, int, bool, bool, Payload]
 
 @value
 class MissionImage:
-    """A mission in an image; the fields are those of MissionRow."""
+    """State image of a mission; the fields match MissionRow."""
 
     mission: MissionId
     name: Name
@@ -107,12 +107,12 @@ class MissionImage:
 @value
 class MissionsImage:
     """
-    All missions; equal tables have equal images.
+    State image of all missions; equal tables have equal images.
 
-    :param begun: how many were begun ever.
-    :param ended: how many have ended ever.
-    :param missions: in order of their ids.
-    :param timers: mission, what, number, duration and deadline, in order.
+    :param begun: total number of missions ever started.
+    :param ended: total number of missions ever finished.
+    :param missions: the missions, sorted by ID.
+    :param timers: sorted (mission, kind, number, duration, deadline) rows.
     """
 
     begun: int
@@ -126,20 +126,20 @@ class MissionsImage:
 
 class MissionRow:
     """
-    A mission.
+    State of one mission.
 
-    :ivar begun: how many missions were begun before, of all that there ever were.
-    :ivar ended: likewise, among those that have ended, from 1; 0: it has not.
-    :ivar worker: robot that runs its code; '': nobody has yet.
-    :ivar epoch: fencing number, higher with each worker.
-    :ivar lease: of the worker; 0: it has none any more.
-    :ivar commands: numbered commands in the history.
-    :ivar reason: why it stands NONDETERMINISTIC.
-    :ivar codes: that it was stopped with.
-    :ivar history: of this run; another list for each run.
-    :ivar size: bytes that the history counts for.
-    :ivar activities: those that have not ended, by number.
-    :ivar children: ids of those that have not ended, by number.
+    :ivar begun: position in the start order of all missions.
+    :ivar ended: position in the finish order, from 1; 0 if unfinished.
+    :ivar worker: robot that runs the code; '' if there is none yet.
+    :ivar epoch: fencing number, incremented with each new worker.
+    :ivar lease: the worker's lease; 0 if it has ended.
+    :ivar commands: number of numbered commands in the history.
+    :ivar reason: reason for the status NONDETERMINISTIC.
+    :ivar codes: fingerprints of the code versions that halted the mission.
+    :ivar history: events of this run; each run has a new list.
+    :ivar size: accounted size of the history in bytes.
+    :ivar activities: unfinished activities, by number.
+    :ivar children: IDs of unfinished children, by number.
     """
 
     __slots__ = (
@@ -186,7 +186,7 @@ class MissionRow:
         self.children: dict[int, str] = {}
 
     def image(self) -> MissionImage:
-        """Return it as it stands in images."""
+        """Return the mission's state image."""
         return MissionImage(
             self.mission,
             self.name,
@@ -210,9 +210,9 @@ class MissionRow:
     @classmethod
     def restored(cls, image: MissionImage) -> MissionRow:
         """
-        Return the mission of an image.
+        Restore a mission from an image.
 
-        :raises ImageError: where it contradicts itself.
+        :raises ImageError: the image is inconsistent.
         """
         self = cls(image.mission, image.name, image.begun)
         what = f"mission '{image.mission}'"

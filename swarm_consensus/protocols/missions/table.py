@@ -1,7 +1,8 @@
 """
-All missions: what operations and committed time do to them.
+The table of all missions, updated by operations and committed time.
 
-Whoever calls it says how late it is and which leases there are; both are part of the same state.
+The caller supplies the committed time and the live leases, which are part of the same replicated
+state.
 """
 
 from __future__ import annotations
@@ -71,10 +72,10 @@ class Missions:
     """
     The missions of a swarm.
 
-    :ivar timers: what they wait for.
-    :ivar activities: what is done for them.
-    :ivar bounds_each_start: `schedule_to_start` holds for every attempt of an activity. So it is
-        from format 3 on; before, it held for the first one alone.
+    :ivar timers: the missions' timers.
+    :ivar activities: the missions' activity handling.
+    :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt (from format 3 on)
+        rather than only the first.
     """
 
     def __init__(self) -> None:
@@ -95,30 +96,30 @@ class Missions:
 
     @property
     def used(self) -> bool:
-        """Whether there ever was a mission."""
+        """Whether any mission was ever started."""
         return self._begun > 0
 
     @property
     def running(self) -> dict[str, MissionRow]:
-        """Return those that have not ended, by id, the oldest first; not to be changed."""
+        """Return the unfinished missions by ID, oldest first; do not modify them."""
         return self._open
 
     def get(self, mission: str) -> MissionRow | None:
-        """Return a mission, which is not to be changed."""
+        """Return a mission; do not modify it."""
         return self._rows.get(mission)
 
     def rows(self) -> Iterator[MissionRow]:
-        """Give all missions in order of their ids; they are not to be changed."""
+        """Yield all missions sorted by ID; do not modify them."""
         for mission in sorted(self._rows):
             yield self._rows[mission]
 
     @property
     def was_touched(self) -> bool:
-        """Whether something has happened to a mission since `take_touched`."""
+        """Whether any mission has changed since `take_touched`."""
         return bool(self._touched)
 
     def take_touched(self) -> tuple[str, ...]:
-        """Return the missions that something has happened to since it was last asked."""
+        """Return the missions that have changed since the last call."""
         touched = tuple(self._touched)
         self._touched.clear()
         return touched
@@ -127,11 +128,11 @@ class Missions:
 
     def apply(self, index: int, operation: Operation, time_ms: int, alive: Alive) -> MissionResult:
         """
-        Do what is asked.
+        Apply an operation.
 
-        :param index: log index of the entry that asks.
+        :param index: log index of the operation's entry.
         :param time_ms: committed time.
-        :param alive: whether there is a lease.
+        :param alive: returns whether a lease exists.
         """
         self.time_ms = time_ms
         if isinstance(operation, Begin):
@@ -265,7 +266,7 @@ class Missions:
 
     @staticmethod
     def _sound(row: MissionRow, asked: Append) -> bool:
-        """Return whether commands follow from those before and can be done."""
+        """Return whether the commands are valid and continue the history's numbering."""
         number = row.commands
         own: set[int] = set()
         for place, event in enumerate(asked.events):
@@ -301,7 +302,7 @@ class Missions:
         elif type(event) in _STATUS:
             self._end(row, event)
 
-    # -- what happens -----------------------------------------------------------------------------
+    # -- events ------------------------------------------------------------------------------------
 
     def record(self, row: MissionRow, event: Event) -> None:
         """Append an event to a history."""
@@ -312,16 +313,16 @@ class Missions:
         self._touched[row.mission] = None
 
     def touch(self, row: MissionRow) -> None:
-        """Note that something has happened to a mission that is not in its history."""
+        """Mark a mission as changed without adding to its history."""
         self._touched[row.mission] = None
 
     def ask_to_end(self, row: MissionRow, reason: str) -> None:
-        """Ask a mission to end."""
+        """Request cancellation of a mission."""
         row.cancel_asked = True
         self.record(row, CancelRequested(reason))
 
     def elapse(self, time_ms: int, alive: Alive) -> None:
-        """Let committed time be so late, and do what is due; leases may have ended by it."""
+        """Advance committed time to `time_ms`, and handle due timers and expired leases."""
         self.timers.postpone_paused(time_ms - self.time_ms)
         self.time_ms = time_ms
         for mission, what, number in self.timers.elapse(time_ms):
@@ -336,7 +337,7 @@ class Missions:
         self.leases_ended(alive)
 
     def leases_ended(self, alive: Alive) -> None:
-        """Look after the missions of robots that are gone; leases may have ended."""
+        """Handle the workers and attempts whose leases have ended."""
         for row in tuple(self._open.values()):
             if row.lease and not alive(row.lease):
                 row.lease = 0
@@ -372,7 +373,7 @@ class Missions:
             self.record(row, CancelRequested('it was asked to end in the run before'))
 
     def _leave(self, row: MissionRow) -> None:
-        """Let go of what a run leaves behind."""
+        """Clear a finished run's timers and cancel its children."""
         self.timers.disarm_all(row.mission)
         for number in sorted(row.children):
             child = self._open.get(row.children[number])
@@ -401,13 +402,13 @@ class Missions:
             self._drop(next(iter(self._ended_order)))
 
     def _make_room(self, size: int) -> bool:
-        """Return whether there is room for so many bytes, for which ended missions may go."""
+        """Return whether `size` bytes fit, evicting finished missions if necessary."""
         while self._ended_order and self._bytes + size > bounds.MISSIONS_BYTES_MAX:
             self._drop(next(iter(self._ended_order)))
         return self._bytes + size <= bounds.MISSIONS_BYTES_MAX
 
     def _hold_bounds(self, row: MissionRow) -> None:
-        """Let a mission fail whose history has grown beyond its bounds, or beyond those of all."""
+        """Fail a mission whose history exceeds the per-mission or total limits."""
         if row.status.closed:
             return
         events, size = len(row.history), row.size
@@ -447,7 +448,7 @@ class Missions:
     # -- images -----------------------------------------------------------------------------------
 
     def image(self) -> MissionsImage:
-        """Return all of it."""
+        """Return the state image of all missions."""
         return MissionsImage(
             self._begun,
             self._ended,
@@ -458,9 +459,9 @@ class Missions:
     @classmethod
     def restored(cls, image: MissionsImage, time_ms: int) -> Missions:
         """
-        Return the missions of an image.
+        Restore the missions from an image.
 
-        :raises ImageError: where it contradicts itself.
+        :raises ImageError: the image is inconsistent.
         """
         self = cls()
         self.time_ms = time_ms

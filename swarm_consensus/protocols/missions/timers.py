@@ -1,8 +1,8 @@
 """
-Timers of missions, by committed time (protocols/keyvalue/leases.py).
+Mission timers, driven by committed time (protocols/keyvalue/leases.py).
 
-The next move of time may count a stretch that began before a timer was set. So a timer starts with
-the first move after it was set: it goes off late by up to two moves, and never early.
+The next time step may cover an interval that started before a timer was set, so a timer starts at
+the first step after it is set. It fires up to two steps late, and never early.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ _INTEGER_MAX = 2**63 - 1
 
 
 class TimerKind(IntEnum):
-    """What is waited for; the numbers are in snapshots."""
+    """Purpose of a timer; the values are stored in snapshots."""
 
     TIMER = 1
     SCHEDULE_TO_START = 2
     START_TO_CLOSE = 3
     HEARTBEAT = 4
     RETRY = 5
-    PAUSE = 6  # while it is set, the other timers of the same command stand still
+    PAUSE = 6  # while set, the other timers of the same command are frozen
 
 
 _KINDS = frozenset(map(int, TimerKind))
 
-# mission, what, number of the command
+# mission, kind, command number
 Key = tuple[str, int, int]
-# mission, what, number, duration in ms, deadline in ms of committed time or -1
+# mission, kind, number, duration in ms, deadline in ms of committed time or -1
 TimerRow = tuple[str, int, int, int, int]
 
 
@@ -40,11 +40,11 @@ class Timers:
     """All timers of all missions."""
 
     def __init__(self) -> None:
-        # duration and deadline of each, by mission
+        # Duration and deadline of each timer, by mission.
         self._set: dict[str, dict[tuple[int, int], tuple[int, int]]] = {}
-        # In the order in which they were set; those whose time has not begun.
+        # Timers that have not started yet, in the order they were set.
         self._fresh: dict[Key, None] = {}
-        # With those that are set no more, or otherwise.
+        # Deadline heap; may contain stale entries of removed or reset timers.
         self._queue: list[tuple[int, Key]] = []
 
     def __len__(self) -> int:
@@ -52,11 +52,11 @@ class Timers:
 
     @property
     def any(self) -> bool:
-        """Whether there is one."""
+        """Whether any timer is set."""
         return bool(self._set)
 
     def arm(self, mission: str, what: TimerKind, number: int, duration_ms: int) -> None:
-        """Set a timer, or set it again."""
+        """Set or reset a timer."""
         self._set.setdefault(mission, {})[int(what), number] = (duration_ms, _NOT_BEGUN)
         self._fresh[mission, int(what), number] = None
 
@@ -74,11 +74,11 @@ class Timers:
             self._fresh.pop((mission, what, number), None)
 
     def numbers(self, mission: str) -> set[int]:
-        """Return the commands of a mission that wait for a time."""
+        """Return the numbers of a mission's commands that have a timer set."""
         return {number for what, number in self._set.get(mission, ()) if what != TimerKind.PAUSE}
 
     def postpone_paused(self, elapsed_ms: int) -> None:
-        """Move the deadlines of paused timers; call it before `elapse`."""
+        """Postpone the deadlines of paused timers; call this before `elapse`."""
         for mission, timers in self._set.items():
             for (what, number), (duration_ms, deadline_ms) in timers.items():
                 paused = what != TimerKind.PAUSE and (TimerKind.PAUSE, number) in timers
@@ -89,9 +89,9 @@ class Timers:
 
     def elapse(self, time_ms: int) -> list[Key]:
         """
-        Move the time.
+        Advance time to `time_ms`.
 
-        :returns: the timers that go off, by deadline and key; they are removed.
+        :returns: the expired timers, by deadline and key; they are removed.
         """
         due: list[Key] = []
         queue = self._queue
@@ -114,7 +114,7 @@ class Timers:
     # -- images -----------------------------------------------------------------------------------
 
     def rows(self) -> tuple[TimerRow, ...]:
-        """Return the timers in order of their keys."""
+        """Return the timers, sorted by key."""
         return tuple(
             [
                 (mission, what, number, *self._set[mission][what, number])
@@ -126,9 +126,9 @@ class Timers:
     @classmethod
     def restored(cls, rows: Iterable[TimerRow]) -> Timers:
         """
-        Return the timers of an image.
+        Restore the timers from an image.
 
-        :raises ImageError: where they contradict each other.
+        :raises ImageError: the timers are inconsistent.
         """
         self = cls()
         before: Key = ('', 0, 0)

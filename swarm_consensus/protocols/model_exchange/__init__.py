@@ -1,8 +1,9 @@
 """
-Parameters of models, shared between robots: how they are described, rounded, cut, sent and merged.
+Sharing of model parameters between robots: description, quantization, chunking, transfer and
+merging.
 
-`architecture` says what the parameters of a model look like and `blobs` how a large value is cut
-into chunks that are known by what they hold. `contributions` are who has sent what, `transfer` gets
-the chunks of it across, `quantise` and `merge` are the arithmetic, `workshop` puts that to work on
-blobs, and `exchange` says what is to be fetched and made so that the version in force is here.
+`architecture` describes a model's parameters, and `blobs` splits large values into
+content-addressed chunks. `contributions` tracks each robot's updates, and `transfer` moves their
+chunks. `quantise` and `merge` hold the arithmetic, which `model_work` applies to blobs. `exchange`
+decides what to fetch and build to obtain the current version.
 """

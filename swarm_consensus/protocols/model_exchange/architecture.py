@@ -1,9 +1,9 @@
 """
-What the parameters of a model look like: an ordered list of tensors, and one hash of it.
+Layout of a model's parameters: an ordered list of tensors and its hash.
 
-Between robots the parameters of a model are one vector of float32, the tensors one after another
-in the order of the architecture, each in row-major order. Robots whose models have the same
-architecture mean the same number by the same place of the vector.
+Robots exchange parameters as one float32 vector, with the tensors concatenated in architecture
+order, each row-major. On robots with the same architecture, a vector index refers to the same
+parameter.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ from swarm_consensus.protocols.values import value
 
 Vector = NDArray[np.float32]
 
-# Types of tensors whose values are exchanged; those of float64 are rounded to float32 on the way.
+# Tensor types that can be exchanged; float64 is rounded to float32 for transfer.
 DTYPES = ('float16', 'float32', 'float64')
 TENSORS_MAX = 4096
 NAME_CHARACTERS_MAX = 1024
 RANK_MAX = 16
-# Keeps the vector of one model at 64 MiB.
+# Limits one model's vector to 64 MiB.
 PARAMETERS_MAX = 1 << 24
 
 
@@ -37,9 +37,9 @@ class Tensor:
     """
     One tensor of a model.
 
-    :param shape: () for a single number.
-    :param dtype: as the model holds it, of `DTYPES`.
-    :raises ParametersError: a name, shape or dtype that cannot be exchanged.
+    :param shape: dimensions; () for a scalar.
+    :param dtype: the tensor's type in the model, one of `DTYPES`.
+    :raises ParametersError: the name, shape or dtype cannot be exchanged.
     """
 
     name: str
@@ -64,7 +64,7 @@ class Tensor:
 
     @property
     def count(self) -> int:
-        """Return how many numbers it holds."""
+        """Return the number of elements."""
         return math.prod(self.shape)
 
 
@@ -72,9 +72,9 @@ class Architecture:
     """
     The tensors of a model, in order.
 
-    :ivar hash: SHA-256 of names, types and shapes, hex; equal exactly where these are.
-    :ivar count: numbers in all tensors together.
-    :raises ParametersError: no tensor, too many, two of one name, or too many numbers.
+    :ivar hash: hex SHA-256 of the names, types and shapes; equal exactly when those are.
+    :ivar count: total number of elements in all tensors.
+    :raises ParametersError: there are no tensors, too many tensors or elements, or duplicate names.
     """
 
     __slots__ = ('count', 'hash', 'tensors')
@@ -93,7 +93,7 @@ class Architecture:
             raise ParametersError(
                 f'the model has {self.count} parameters: at most {PARAMETERS_MAX} can be exchanged'
             )
-        # JSON in its only form without blanks: a list of lists has no two readings.
+        # Canonical JSON without whitespace; a list of lists is unambiguous.
         rows = [[tensor.name, tensor.dtype, list(tensor.shape)] for tensor in self.tensors]
         text = json.dumps(rows, ensure_ascii=True, separators=(',', ':'))
         self.hash = hashlib.sha256(b'swarm_consensus/architecture/1' + text.encode()).hexdigest()
@@ -109,14 +109,14 @@ class Architecture:
 
     def flatten(self, arrays: Mapping[str, ArrayLike], base: Vector | None = None) -> Vector:
         """
-        Put arrays into one vector.
+        Concatenate arrays into one vector.
 
-        :param arrays: one for each tensor, of its shape.
-        :param base: shape (count,), where tensors without an array are taken from; None: each
-            tensor needs an array.
+        :param arrays: one array per tensor, with the tensor's shape.
+        :param base: shape (count,), supplies tensors that have no array; if None, every tensor
+            needs one.
         :returns: shape (count,).
-        :raises ParametersError: a missing or unknown name, another shape, a number that is not
-            finite or not within float32.
+        :raises ParametersError: a name is missing or unknown, a shape is wrong, or a value is not a
+            finite float32.
         """
         unknown = sorted(set(arrays) - {tensor.name for tensor in self.tensors})
         if unknown:
@@ -141,9 +141,9 @@ class Architecture:
 
     def split(self, vector: Vector) -> dict[str, NDArray[Any]]:
         """
-        Return the tensors of a vector by their names, each with its own shape and type.
+        Split a vector into tensors by name, each with its own shape and type.
 
-        :raises ParametersError: the vector has another length.
+        :raises ParametersError: the vector has the wrong length.
         """
         self.check(vector)
         arrays: dict[str, NDArray[Any]] = {}
@@ -159,9 +159,9 @@ class Architecture:
 
     def check(self, vector: Vector) -> None:
         """
-        Check that a vector may stand for parameters of this architecture.
+        Check that a vector is valid for this architecture.
 
-        :raises ParametersError: another length, or a number that is not finite.
+        :raises ParametersError: the length is wrong, or a value is not finite.
         """
         if vector.shape != (self.count,):
             raise ParametersError(
@@ -190,15 +190,15 @@ def _values(tensor: Tensor, array: ArrayLike) -> Vector:
 
 
 def to_bytes(vector: Vector) -> bytes:
-    """Return the canonical form of a vector: float32, little endian, one after another."""
+    """Return a vector's canonical encoding: consecutive little-endian float32 values."""
     return np.ascontiguousarray(vector, '<f4').tobytes()
 
 
 def from_bytes(data: bytes) -> Vector:
     """
-    Return the vector of a canonical form.
+    Decode a vector from its canonical encoding.
 
-    :raises ParametersError: it is no whole number of float32.
+    :raises ParametersError: the length is not a multiple of the float32 size.
     """
     if len(data) % 4:
         raise ParametersError(f'{len(data)} bytes are no vector of float32')
@@ -206,5 +206,5 @@ def from_bytes(data: bytes) -> Vector:
 
 
 def digest(vector: Vector) -> str:
-    """Return the name of parameters: the root of the blob of their canonical form, hex."""
+    """Return the parameters' ID: the hex root hash of their canonical encoding's blob."""
     return cut(to_bytes(vector))[0].root.hex()

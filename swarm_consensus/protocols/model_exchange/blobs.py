@@ -1,11 +1,10 @@
 """
-Large values in chunks, named by what they hold: a hash tree of fixed form.
+Large values as content-addressed chunks in a hash tree of fixed shape.
 
-A blob is cut into chunks of `CHUNK_BYTES`. Their hashes, one after another, are the bytes of
-nodes, which are chunks themselves, and so on up to one: the root. Its hash and the size say the
-whole blob, so every chunk can be checked by itself, whoever it comes from, and equal chunks are
-one chunk. Leaves and nodes are hashed with another first byte (RFC 6962, 2.1), so that neither can
-pass for the other.
+A blob is split into chunks of `CHUNK_BYTES`. Their concatenated hashes form nodes, which are chunks
+themselves, up to a single root. The root hash and size identify the blob, so each chunk can be
+verified on its own regardless of its sender, and equal chunks are deduplicated. Leaves and nodes
+are hashed with different prefix bytes (RFC 6962, 2.1), so neither can pass for the other.
 """
 
 from __future__ import annotations
@@ -24,18 +23,18 @@ FANOUT = CHUNK_BYTES // HASH_BYTES
 BLOB_BYTES_MAX = 64 << 20
 
 Hash = Annotated[bytes, Bounds(length_max=HASH_BYTES)]
-# What of the chunks is here: the bytes of one, or None.
+# Callback that returns a stored chunk's bytes, or None if it is missing.
 Read = Callable[[bytes], bytes | None]
 
 
 @value
 class Blob:
     """
-    A large value by its name.
+    Reference to a large value.
 
     :param size: bytes, 1 to BLOB_BYTES_MAX.
-    :param root: hash of its root.
-    :raises ParametersError: no such blob can be.
+    :param root: hash of the root chunk.
+    :raises ParametersError: the size or hash length is invalid.
     """
 
     size: int
@@ -47,7 +46,7 @@ class Blob:
 
     @property
     def whole(self) -> Part:
-        """Return the part that is all of it."""
+        """Return the root part, which covers the whole blob."""
         height, span = 0, CHUNK_BYTES
         while span < self.size:
             height, span = height + 1, span * FANOUT
@@ -57,9 +56,9 @@ class Blob:
 @value
 class Part:
     """
-    A chunk of a blob with all that hangs on it.
+    A chunk of a blob together with its subtree.
 
-    :param size: bytes of the blob that lie below it.
+    :param size: number of blob bytes in the subtree.
     :param height: 0 for a leaf, which holds bytes of the blob.
     """
 
@@ -69,23 +68,23 @@ class Part:
 
     @property
     def chunk_bytes(self) -> int:
-        """Return how many bytes the chunk itself has."""
+        """Return the size of the chunk itself in bytes."""
         if self.height == 0:
             return self.size
         return -(-self.size // self._span) * HASH_BYTES
 
     @property
     def _span(self) -> int:
-        """Bytes of the blob below each child but the last."""
+        """Number of blob bytes under each child except the last."""
         span: int = CHUNK_BYTES * FANOUT ** (self.height - 1)
         return span
 
     def fits(self, data: bytes) -> bool:
-        """Return whether these bytes are the chunk."""
+        """Return whether the data matches the chunk's hash."""
         return chunk_hash(data, leaf=self.height == 0) == self.hash
 
     def children(self, data: bytes) -> Iterator[Part]:
-        """Return the parts below a node, given the bytes of its chunk (chunk_bytes of them)."""
+        """Yield a node's child parts, given the chunk_bytes bytes of its chunk."""
         left = self.size
         for at in range(0, len(data), HASH_BYTES):
             size = min(left, self._span)
@@ -94,16 +93,16 @@ class Part:
 
 
 def chunk_hash(data: bytes, *, leaf: bool) -> bytes:
-    """Return the hash by which a chunk is known."""
+    """Return the hash that identifies a chunk."""
     return hashlib.sha256((b'\x00' if leaf else b'\x01') + data).digest()
 
 
 def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
     """
-    Cut bytes into a blob.
+    Split bytes into the chunks of a blob.
 
-    :returns: its name, and every chunk by its hash, nodes too.
-    :raises ParametersError: there is nothing to cut, or more than a blob may hold.
+    :returns: the blob reference, and all chunks by hash, including nodes.
+    :raises ParametersError: the data is empty or too large for a blob.
     """
     chunks: dict[bytes, bytes] = {}
     if not data or len(data) > BLOB_BYTES_MAX:
@@ -121,7 +120,7 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
 
 
 def join(blob: Blob, read: Read) -> bytes | None:
-    """Return the bytes of a blob, each chunk checked again; None where one is missing or wrong."""
+    """Reassemble and verify a blob; return None if a chunk is missing or corrupt."""
     parts = [blob.whole]
     found = bytearray()
     while parts:
@@ -137,7 +136,7 @@ def join(blob: Blob, read: Read) -> bytes | None:
 
 
 def chunks_of(blob: Blob, read: Read) -> Iterator[bytes]:
-    """Return the hashes of the chunks of a blob, as far as its nodes are here."""
+    """Yield the hashes of a blob's chunks, as far as its nodes are stored locally."""
     parts = [blob.whole]
     while parts:
         part = parts.pop()

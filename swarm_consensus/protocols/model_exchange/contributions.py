@@ -1,11 +1,10 @@
 """
-Who has contributed what: small manifests, of which every robot keeps the newest of each robot.
+Contribution manifests; every robot keeps the newest one from each robot.
 
-A contribution is known by its robot and version, and a robot counts its versions up. So the state
-of all contributions is a map of registers in which the larger version stays; its join is
-commutative, associative and idempotent, and robots that have heard the same manifests in any
-order hold the same state. Were a robot to say two things under one version, the one with the
-larger bytes stays, everywhere.
+A contribution is identified by its robot and an increasing version. The state is therefore a map of
+registers in which the larger version wins. Its join is commutative, associative and idempotent, so
+robots that received the same manifests in any order hold the same state. If a robot sends two
+manifests with one version, the bytewise larger one wins everywhere.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ ROBOT_BYTES_MAX = 256
 WEIGHT_MAX = 1e9
 VERSION_MAX = 2**63 - 1
 
-# Length of the robot's name, then fields of fixed length behind it; big endian.
+# Length of the robot's name; the fixed-length fields follow the name. Big-endian.
 _HEAD = struct.Struct('>BH')
 _BODY = struct.Struct('>Q32s32sdBI32s')
 _FORM = 1
@@ -34,16 +33,16 @@ _FORM = 1
 @value
 class Manifest:
     """
-    What a robot says of its contribution.
+    Description of one robot's contribution.
 
-    :param version: counts this robot's contributions to the model, from 1.
-    :param base: name of the parameters that the update starts from (`architecture.digest`).
-    :param architecture: hash of the architecture, its 32 bytes.
-    :param weight: of the update in a weighted mean, above 0; how many examples are behind it, for
-        instance.
-    :param encoding: of the update.
-    :param update: the difference from the base, encoded.
-    :raises ParametersError: a field out of its bounds.
+    :param version: number of this robot's contribution to the model, from 1.
+    :param base: ID of the parameters that the update starts from (`architecture.digest`).
+    :param architecture: 32-byte hash of the architecture.
+    :param weight: positive weight of the update in a weighted mean, such as its number of training
+        examples.
+    :param encoding: encoding of the update.
+    :param update: the encoded difference from the base.
+    :raises ParametersError: a field is out of bounds.
     """
 
     robot: str
@@ -68,7 +67,7 @@ class Manifest:
             raise ParametersError(f'a hash in a contribution of {self.robot} has no 32 bytes')
 
     def encoded(self) -> bytes:
-        """Return the manifest as bytes; the only form that it has."""
+        """Return the canonical encoding of the manifest."""
         name = self.robot.encode()
         return (
             _HEAD.pack(_FORM, len(name))
@@ -85,7 +84,7 @@ class Manifest:
         )
 
     def objection(self, architecture: Architecture) -> str:
-        """Return why the contribution does not fit an architecture; '' where it does."""
+        """Return why the contribution does not fit an architecture, or '' if it does."""
         if self.architecture.hex() != architecture.hash:
             return (
                 f'it is for the architecture {self.architecture.hex()[:12]}, and this robot has '
@@ -102,9 +101,9 @@ class Manifest:
 
 def manifest_from(data: bytes) -> Manifest:
     """
-    Return the manifest in bytes that a peer sent.
+    Decode a manifest received from a peer.
 
-    :raises ParametersError: they are none.
+    :raises ParametersError: the data is not a valid manifest.
     """
     if len(data) < _HEAD.size:
         raise ParametersError(f'{len(data)} bytes are no manifest')
@@ -120,7 +119,7 @@ def manifest_from(data: bytes) -> Manifest:
             robot, version, base, architecture, weight, Encoding(encoding), Blob(size, root)
         )
     except ValueError as error:
-        # A ParametersError is one, as are names that are no UTF-8 and unknown encodings.
+        # ValueError covers ParametersError, invalid UTF-8 names and unknown encodings.
         raise ParametersError(f'no manifest: {error}') from error
 
 
@@ -137,7 +136,7 @@ class Contributions:
         return isinstance(other, Contributions) and self._newest == other._newest
 
     def __iter__(self) -> Iterator[Manifest]:
-        """Return the manifests in the order of their robots."""
+        """Iterate over the manifests, sorted by robot."""
         return iter([self._newest[robot] for robot in sorted(self._newest)])
 
     def get(self, robot: str) -> Manifest | None:
@@ -146,9 +145,9 @@ class Contributions:
 
     def join(self, manifest: Manifest) -> bool:
         """
-        Take a manifest in; returns whether it changed anything.
+        Merge a manifest; return whether the state changed.
 
-        One of a robot beyond ROBOTS_MAX changes nothing.
+        Manifests of new robots beyond ROBOTS_MAX are ignored.
         """
         before = self._newest.get(manifest.robot)
         if before is None:

@@ -1,4 +1,4 @@
-"""What the transfer of blobs asks of its surroundings."""
+"""Effects of the blob transfer protocol."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from swarm_consensus.protocols.values import value
 
 @value
 class Keep:
-    """A chunk, found to be what its hash says, to be kept."""
+    """A verified chunk to store."""
 
     hash: bytes
     data: bytes
@@ -27,7 +27,7 @@ class Send:
 
 @value
 class Serve:
-    """A chunk that is held here, to be read and sent to a robot as Chunk."""
+    """A stored chunk to read and send to a robot as a Chunk message."""
 
     to: str
     hash: bytes
@@ -35,14 +35,14 @@ class Serve:
 
 @value
 class Arrived:
-    """All chunks of a blob are kept."""
+    """Notification that all chunks of a blob are stored."""
 
     blob: Blob
 
 
 @value
 class Malformed:
-    """A blob contradicts itself: nobody can have it, and it is given up."""
+    """Notification that a blob is inconsistent and its fetch was aborted."""
 
     blob: Blob
 
@@ -50,9 +50,9 @@ class Malformed:
 @value
 class Batch:
     """
-    What is to be done, in this order: keep, then send and serve, then tell.
+    Effects to execute in this order: `keep`, then `send` and `serve`, then `tell`.
 
-    What is told to have arrived is there only once everything in `keep` is kept.
+    A blob reported as arrived is complete only once everything in `keep` is stored.
     """
 
     keep: tuple[Keep, ...] = ()
@@ -67,16 +67,16 @@ class Batch:
 @dataclass(slots=True)
 class TransferCounters:
     """
-    What came of chunks, since this boot.
+    Chunk transfer counters since this boot.
 
-    :param received: chunks that were asked for and are what they should be.
+    :param received: requested chunks that arrived and were valid.
     :param served: chunks sent to others.
-    :param wrong_hash: chunks that are not what their hash says, dropped; a peer lies, or its memory
-        does.
-    :param unasked: chunks that nobody here asked that robot for, dropped unread.
-    :param not_served: chunks asked of this robot that it had no room to queue.
-    :param timeouts: chunks asked for that did not come in time, and are asked for again.
-    :param malformed: blobs given up because they contradict themselves.
+    :param wrong_hash: chunks dropped for a hash mismatch, caused by a faulty peer or corrupt
+        storage.
+    :param unasked: unsolicited chunks, dropped unread.
+    :param not_served: requested chunks dropped because the send queue was full.
+    :param timeouts: chunk requests that timed out and were retried.
+    :param malformed: blobs discarded as inconsistent.
     """
 
     received: int = 0

@@ -1,7 +1,7 @@
-"""What is wrong with parameters: said by whoever hands them in, or found in what a peer sent."""
+"""Exception for invalid parameters from a caller or a peer."""
 
 from __future__ import annotations
 
 
 class ParametersError(ValueError):
-    """Parameters, or what describes them, cannot be used; the text says why."""
+    """The parameters or their description are invalid; the message says why."""

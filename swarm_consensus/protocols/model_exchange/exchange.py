@@ -1,15 +1,13 @@
 """
-The exchange of one model at one robot: who has contributed, what is in force, what is missing.
+Per-robot exchange state of one model: contributions, current version, missing blobs.
 
-The version in force comes from outside, by decisions. This says which blobs are needed to have it
-here, which work is to be done for that, and which contributions a new version could be made of.
-It moves no bytes: blobs are fetched by `transfer`, and whoever carries out `Make` reads, merges
-and keeps them.
+Decisions set the current version. This module determines the blobs and work needed to obtain it
+locally, and the contributions available for a new version. It moves no data: `transfer` fetches
+blobs, and the handler of `Make` reads, merges and stores them.
 
-A robot makes the version in force by itself from the base and the contributions that the decision
-names, and holds the result against the decision. Where it does not have the base, because it was
-away, or the contributions do not come in time, it fetches the result, which the decision names as
-well.
+A robot builds the current version from the base and the contributions listed in the decision, and
+verifies the result against the decision. If it lacks the base because it was offline, or the
+contributions do not arrive in time, it fetches the result, which the decision also names.
 """
 
 from __future__ import annotations
@@ -28,7 +26,7 @@ from swarm_consensus.protocols.values import value
 
 @value
 class Want:
-    """A blob to be fetched; `arrived` is to be called when it is here."""
+    """Request to fetch a blob; call `arrived` when it is complete."""
 
     blob: Blob
     sources: tuple[str, ...]
@@ -36,7 +34,7 @@ class Want:
 
 @value
 class Forget:
-    """A blob that is no longer of use."""
+    """A blob that is no longer needed."""
 
     blob: Blob
 
@@ -44,9 +42,9 @@ class Forget:
 @value
 class Make:
     """
-    Merge contributions to the base and keep the result; all blobs of it are here.
+    Request to merge contributions into the base and store the result; all blobs are local.
 
-    :param wanted: what must come out; None: a new version is tried.
+    :param wanted: expected result; None when building a candidate for a new version.
     """
 
     base: Blob
@@ -58,10 +56,10 @@ class Make:
 @value
 class Ready:
     """
-    The version in force is here, to be run.
+    Notification that the current version is available locally and can be run.
 
-    :param revision: of the decision; 0: the parameters of the model file.
-    :param version: the decision; None with revision 0.
+    :param revision: revision of the decision; 0 for the parameters from the model file.
+    :param version: the decided version; None if the revision is 0.
     """
 
     revision: int
@@ -71,14 +69,14 @@ class Ready:
 
 @value
 class Applied:
-    """A contribution of this robot is part of the version in force."""
+    """Notification that the current version includes this robot's contribution."""
 
     version: int
 
 
 @value
 class Refused:
-    """Something that peers said does not fit; for people to read."""
+    """Human-readable report of invalid data from a peer."""
 
     text: str
 
@@ -91,9 +89,9 @@ class ExchangeConfig:
     """
     Settings of one model.
 
-    :param rule: by which new versions are merged.
-    :param patience_ticks: time that the contributions of a version have to come, before its result
-        is fetched instead.
+    :param rule: merge rule for new versions.
+    :param patience_ticks: how long to wait for a version's contributions before fetching its result
+        instead.
     """
 
     rule: Rule = Rule()
@@ -102,12 +100,12 @@ class ExchangeConfig:
 
 class Exchange:
     """
-    The exchange of one model.
+    State machine for the exchange of one model.
 
-    :param robot: this one.
+    :param robot: name of this robot.
     :param initial: blob of the parameters in the model file.
-    :param here: whether all of a blob is held.
-    :ivar refused: contributions and decisions that did not fit, by kind.
+    :param here: returns whether a blob is completely stored.
+    :ivar refused: number of rejected contributions and decisions, by kind.
     """
 
     def __init__(
@@ -125,17 +123,17 @@ class Exchange:
         self.refused: Counter[str] = Counter()
         self._contributions = Contributions()
         self._size = initial.size
-        # Decided; the version that is run may be older, until this one is here.
+        # The decided version. An older one may keep running until it is available.
         self._revision = 0
         self._version: ModelVersion | None = None
         self._result = initial
-        # The newest version that was made here, by which the next one can be.
+        # The newest version available locally, which is the base for building the next.
         self._last = initial
         self._ready = True
         self._fetching: set[Blob] = set()
-        # Found to be here; to look for all chunks of a blob takes its time.
+        # Cache of complete blobs, because checking all chunks of a blob is slow.
         self._found: set[Blob] = set()
-        # Contributions whose bytes are no update.
+        # Contributions that do not decode to a valid update.
         self._spoiled: set[tuple[str, int]] = set()
         self._trying = False
         self._making = False
@@ -143,37 +141,37 @@ class Exchange:
         self._waited_ticks = 0
         self._effects: list[Effect] = [Ready(0, initial, None)]
 
-    # -- how it stands ----------------------------------------------------------------------------
+    # -- state -------------------------------------------------------------------------------------
 
     @property
     def revision(self) -> int:
-        """Return the revision of the decision in force; 0: none."""
+        """Return the revision of the current decision, or 0 if there is none."""
         return self._revision
 
     @property
     def result(self) -> Blob:
-        """Return the parameters in force."""
+        """Return the blob of the current parameters."""
         return self._result
 
     @property
     def ready(self) -> bool:
-        """Whether the parameters in force are here."""
+        """Whether the current parameters are available locally."""
         return self._ready
 
     @property
     def waiting(self) -> bool:
-        """Whether time matters: the version in force is not here yet."""
+        """Whether ticks are needed because the current version is still missing."""
         return not self._ready
 
     @property
     def known(self) -> tuple[Manifest, ...]:
-        """Return the newest contribution of each robot to the parameters in force."""
+        """Return each robot's newest contribution to the current parameters."""
         base = self._result.root
         return tuple(each for each in self._contributions if each.base == base)
 
     @property
     def complete(self) -> tuple[Manifest, ...]:
-        """Return those of them whose updates are here."""
+        """Return the known contributions whose updates are available locally."""
         return tuple(
             each
             for each in self.known
@@ -182,13 +180,13 @@ class Exchange:
 
     @property
     def own(self) -> Manifest | None:
-        """Return this robot's contribution to the parameters in force, which others should hear."""
+        """Return this robot's contribution to the current parameters, to be announced."""
         own = self._contributions.get(self._robot)
         return own if own is not None and own.base == self._result.root else None
 
     @property
     def blobs(self) -> tuple[Blob, ...]:
-        """Return all that is of use here: what may be given up is everything else."""
+        """Return the blobs in use; all others may be discarded."""
         used = [self._last, self._result, *(each.update for each in self.known)]
         if self._version is not None:
             used += [each.update for each in self._version.contributions]
@@ -204,7 +202,7 @@ class Exchange:
     # -- contributions ----------------------------------------------------------------------------
 
     def hear(self, manifest: Manifest) -> bool:
-        """Take in the contribution of a robot; False: it does not fit, or is not new."""
+        """Accept a robot's contribution; return False if it is invalid or not new."""
         objection = manifest.objection(self._architecture)
         if objection:
             self.refused['CONTRIBUTION'] += 1
@@ -224,16 +222,16 @@ class Exchange:
         return True
 
     def may_propose(self, contributions_min: int) -> bool:
-        """Return whether `propose` would do; cheap where it would not."""
+        """Return whether `propose` would succeed; the negative case is cheap."""
         if not self._ready or self._trying or len(self.known) < contributions_min:
             return False
         return len(self.complete) >= max(contributions_min, self._config.rule.contributions_min)
 
     def propose(self, contributions_min: int) -> str:
         """
-        Have a new version made of all the contributions that are here, told by Make.
+        Emit a Make that builds a new version from all complete contributions.
 
-        :returns: why it cannot be; '' where it can.
+        :returns: the reason for failure, or '' on success.
         """
         if not self._ready:
             return 'the parameters in force are not here yet'
@@ -254,7 +252,7 @@ class Exchange:
     # -- decisions --------------------------------------------------------------------------------
 
     def decided(self, revision: int, value: bytes) -> None:
-        """Take note of the decision in force; one that is no version changes nothing here."""
+        """Record the current decision; an invalid one leaves the version unchanged."""
         if revision <= self._revision:
             return
         try:
@@ -263,7 +261,7 @@ class Exchange:
         except ParametersError as error:
             objection = str(error)
         if objection:
-            # The others found the same, as it is decided by the same bytes.
+            # All robots validate the same bytes, so the others reject it too.
             self._revision = revision
             self.refused['DECISION'] += 1
             self._effects.append(Refused(f'decision {revision} on the model: {objection}'))
@@ -299,16 +297,16 @@ class Exchange:
                 return f'contribution of {manifest.robot}: {objection}'
         return ''
 
-    # -- the way to the version in force ----------------------------------------------------------
+    # -- obtaining the current version -------------------------------------------------------------
 
     def arrived(self, blob: Blob) -> None:
-        """Take note that all of a blob is here."""
+        """Record that a blob has arrived completely."""
         self._fetching.discard(blob)
         if not self._ready:
             self._go_on()
 
     def malformed(self, blob: Blob) -> None:
-        """Take note that nobody can have a blob, since it contradicts itself."""
+        """Record that a blob is inconsistent and cannot be fetched."""
         self._fetching.discard(blob)
         self.refused['MALFORMED'] += 1
         self._effects.append(Refused(f'blob {blob.root.hex()[:12]} contradicts itself'))
@@ -317,11 +315,11 @@ class Exchange:
         self, make: Make, result: Blob | None, reason: str = '', spoiled: Manifest | None = None
     ) -> None:
         """
-        Take note of what came of Make.
+        Record the outcome of a Make.
 
-        :param result: which is held now; None: it could not be made.
-        :param reason: why not.
-        :param spoiled: contribution that it failed at, which is not taken into another version.
+        :param result: the stored result, or None if the merge failed.
+        :param reason: reason for the failure.
+        :param spoiled: contribution that caused the failure; it is excluded from later versions.
         """
         if spoiled is not None:
             self._spoiled.add((spoiled.robot, spoiled.version))
@@ -332,7 +330,7 @@ class Exchange:
         elif result is None:
             self._look_again()
         elif result in self._fetching:
-            # It was on its way meanwhile.
+            # A fetch of the same blob is in progress; cancel it.
             self._fetching.discard(result)
             self._effects.append(Forget(result))
         if make.wanted is None:
@@ -353,20 +351,20 @@ class Exchange:
         self._go_on()
 
     def lost(self, blob: Blob) -> None:
-        """Take note that a blob that was here is damaged."""
+        """Record that a stored blob is corrupt."""
         self._look_again()
         if blob == self._result and not self._here(blob):
             self._ready = False
             self._go_on()
 
     def _look_again(self) -> None:
-        """Fetch again what of the contributions was damaged on the disk."""
+        """Refetch the contributions that are corrupt on disk."""
         self._found.clear()
         for manifest in self.known:
             self._fetch(manifest.update, manifest.robot)
 
     def tick(self, ticks: int) -> None:
-        """Let time pass while the version in force is not here."""
+        """Advance the timeout while the current version is missing."""
         if self._ready or self._waited_ticks > self._config.patience_ticks:
             return
         self._waited_ticks += ticks
@@ -374,7 +372,7 @@ class Exchange:
             self._go_on()
 
     def _go_on(self) -> None:
-        """Do what is next until the version in force is here."""
+        """Take the next step toward obtaining the current version."""
         if self._here(self._result):
             self._ready = True
             self._last = self._result
@@ -407,13 +405,13 @@ class Exchange:
             self._effects.append(Want(blob, (source,) if source else ()))
 
     def _drop(self, blob: Blob) -> None:
-        """Fetch a blob no longer, unless it is of use otherwise."""
+        """Stop fetching a blob unless it is still needed."""
         if blob in self._fetching and blob not in self.blobs:
             self._fetching.discard(blob)
             self._effects.append(Forget(blob))
 
     def take(self) -> Sequence[Effect]:
-        """Return what is to be done since the last time, in order."""
+        """Return the effects queued since the last call, in order."""
         if not self._effects:
             return ()
         effects, self._effects = self._effects, []

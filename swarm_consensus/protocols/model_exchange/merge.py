@@ -1,21 +1,21 @@
 """
-From a base and contributions to it to new parameters, the same in every bit on every robot.
+Merging of contributions into a base, with bit-identical results on every robot.
 
-What makes it so:
+The result is deterministic because:
 
-- the contributions are taken in the order of their robots' names, whatever order they came in;
-- sums are made in float64, one contribution after another, by single additions and multiplications
-  of whole arrays: NumPy's reductions may add in another order on another processor, and a sum in
-  one expression might be fused;
-- additions, multiplications, divisions and roundings of IEEE 754 have one result each (section 5),
-  sorting moves numbers and changes none, and -0 is made 0 first, since it sorts where it likes;
+- contributions are sorted by robot name, regardless of arrival order;
+- sums use float64, one contribution at a time, with separate whole-array additions and
+  multiplications: NumPy's reductions may add in a different order on another processor, and a
+  single expression might be fused;
+- IEEE 754 addition, multiplication, division and rounding have unique results (section 5), sorting
+  changes no values, and -0 is first converted to 0 because its sort position is unspecified;
 - the result is rounded once, to float32.
 
-The weighted mean is that of FedAvg (McMahan et al., AISTATS 2017, algorithm 1). The trimmed mean is
-the coordinate-wise one of Yin et al. (ICML 2018, definition 2), on updates without their weights,
-since a liar chooses its own: in each coordinate the `trim` largest and smallest numbers are left
-out. With at most `trim` liars the result lies, in each coordinate, between the smallest and the
-largest number of an honest robot, whatever the liars say.
+The weighted mean follows FedAvg (McMahan et al., AISTATS 2017, algorithm 1). The trimmed mean is
+coordinate-wise (Yin et al., ICML 2018, definition 2): it drops the `trim` largest and smallest
+values of each coordinate. It ignores weights, because a Byzantine robot chooses its own. With at
+most `trim` Byzantine robots, each coordinate of the result stays within the range of the honest
+values.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ from swarm_consensus.protocols.model_exchange.architecture import Vector
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.values import value
 
-# Coordinates that are sorted at once: bounds the memory beside the updates themselves.
+# Number of coordinates sorted at a time; bounds the temporary memory.
 SLICE = 1 << 16
 
 Sums = NDArray[np.float64]
 
 
 class RuleKind(Enum):
-    """How contributions become one update. The numbers stand in decisions."""
+    """Method for combining contributions. The values are stored in decisions."""
 
     WEIGHTED_MEAN = 1
     TRIMMED_MEAN = 2
@@ -46,11 +46,11 @@ class RuleKind(Enum):
 @value
 class Rule:
     """
-    A way to merge.
+    A merge rule.
 
-    :param trim: with TRIMMED_MEAN, how many of the largest and of the smallest numbers are left
-        out: as many robots may lie. 0 with WEIGHTED_MEAN.
-    :raises ParametersError: a number that does not go with the kind.
+    :param trim: for TRIMMED_MEAN, the number of values dropped at each end, which is the number of
+        Byzantine robots tolerated; 0 for WEIGHTED_MEAN.
+    :raises ParametersError: `trim` is invalid for this kind.
     """
 
     kind: RuleKind = RuleKind.WEIGHTED_MEAN
@@ -62,7 +62,7 @@ class Rule:
 
     @property
     def contributions_min(self) -> int:
-        """Return how many contributions there must be at least."""
+        """Return the minimum number of contributions."""
         return 2 * self.trim + 1
 
 
@@ -81,13 +81,13 @@ class Update:
 
 def merge(base: Vector, updates: Sequence[Update], rule: Rule) -> Vector:
     """
-    Return new parameters.
+    Merge the updates into the base and return the new parameters.
 
     :param base: shape (count,).
-    :param updates: one a robot, in any order.
+    :param updates: one per robot, in any order.
     :returns: shape (count,), finite.
-    :raises ParametersError: too few of them for the rule, two of one robot, or a sum beyond
-        float32.
+    :raises ParametersError: too few updates for the rule, two from one robot, or a float32
+        overflow.
     """
     ordered = sorted(updates, key=lambda update: update.robot)
     if len({update.robot for update in ordered}) < len(ordered):

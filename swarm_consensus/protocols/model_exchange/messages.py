@@ -1,4 +1,4 @@
-"""What robots say to each other about chunks."""
+"""Messages for exchanging chunks between robots."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.model_exchange.blobs import CHUNK_BYTES, Hash
 from swarm_consensus.protocols.values import value
 
-# Chunks named by one message.
+# Maximum number of chunk hashes per message.
 HASHES_MAX = 64
 
 Hashes = Annotated[tuple[Hash, ...], Bounds(length_max=HASHES_MAX)]
@@ -16,7 +16,7 @@ Hashes = Annotated[tuple[Hash, ...], Bounds(length_max=HASHES_MAX)]
 
 @value
 class ChunksWanted:
-    """Asks for chunks; what the receiver holds of them comes as Chunk."""
+    """Request for chunks; the receiver sends a Chunk for each one it holds."""
 
     hashes: Hashes
 
@@ -24,9 +24,9 @@ class ChunksWanted:
 @value
 class Chunk:
     """
-    A chunk that was asked for.
+    A requested chunk.
 
-    :param hash: by which it was asked for; the receiver checks it.
+    :param hash: hash from the request; the receiver verifies it.
     """
 
     hash: Hash
@@ -35,7 +35,7 @@ class Chunk:
 
 @value
 class ChunksNotHeld:
-    """Answers for chunks that the sender does not hold, so that others are asked at once."""
+    """Response listing chunks the sender lacks, so that other peers are asked immediately."""
 
     hashes: Hashes
 

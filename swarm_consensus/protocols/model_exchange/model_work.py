@@ -1,8 +1,8 @@
 """
-The work on the numbers themselves: an update made of new parameters, a version made of updates.
+Numerical work: computing updates from parameters and versions from updates.
 
-It takes long for large models, so it is apart from the state machines and may be done in another
-thread; all it needs are the chunks.
+This is slow for large models, so it is separate from the state machines and may run in another
+thread. It needs only the chunks.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from swarm_consensus.protocols.values import value
 
 class ContributionError(ParametersError):
     """
-    A contribution is no update, though its bytes are those of its manifest.
+    A contribution matches its manifest but does not decode to a valid update.
 
-    :ivar manifest: of it.
+    :ivar manifest: manifest of the contribution.
     """
 
     def __init__(self, manifest: Manifest, reason: str) -> None:
@@ -36,7 +36,7 @@ class ContributionError(ParametersError):
 
 @value
 class Made:
-    """A blob and its chunks, to be kept before anybody hears of it."""
+    """A blob and its chunks, to be stored before the blob is announced."""
 
     blob: Blob
     chunks: dict[bytes, bytes]
@@ -46,7 +46,7 @@ def parameters_of(blob: Blob, architecture: Architecture, read: Read) -> Vector:
     """
     Return the parameters in a blob, shape (architecture.count,).
 
-    :raises ParametersError: not all of it is here, or it is none.
+    :raises ParametersError: the blob is incomplete or does not contain valid parameters.
     """
     data = join(blob, read)
     if data is None:
@@ -58,10 +58,10 @@ def parameters_of(blob: Blob, architecture: Architecture, read: Read) -> Vector:
 
 def make(job: Make, architecture: Architecture, read: Read) -> Made:
     """
-    Make a version.
+    Build a version by merging contributions.
 
-    :raises ContributionError: a contribution is no update.
-    :raises ParametersError: something is not here, or the rule does not take these contributions.
+    :raises ContributionError: a contribution is not a valid update.
+    :raises ParametersError: a blob is missing, or the rule rejects these contributions.
     """
     base = parameters_of(job.base, architecture, read)
     updates = []
@@ -90,12 +90,12 @@ def contribute(
     feedback: ErrorFeedback,
 ) -> tuple[Manifest, Made]:
     """
-    Make a contribution.
+    Create a contribution.
 
-    :param parameters: what the robot has learnt, shape (architecture.count,).
-    :param base: the parameters that it began with.
-    :param feedback: of this robot and model; the rounding error goes into it.
-    :raises ParametersError: the base is not here, or the weight is out of bounds.
+    :param parameters: the locally trained parameters, shape (architecture.count,).
+    :param base: the parameters that training started from.
+    :param feedback: error feedback for this robot and model; accumulates the rounding error.
+    :raises ParametersError: the base is missing, or the weight is out of bounds.
     """
     architecture.check(parameters)
     begun = parameters_of(base, architecture, read)

@@ -1,10 +1,10 @@
 """
-Updates of parameters in fewer bytes, and what is lost by it kept for the next one.
+Quantization of parameter updates, with error feedback.
 
-With error feedback the error of one update goes into the next, so that the sum of what the others
-get stays within one step of the sum of what was meant (Seide et al., Interspeech 2014, section 3;
-Karimireddy et al., ICML 2019, algorithm 2). It is the update that is rounded, the difference from
-the parameters in force, and not the parameters: its numbers are small and so is the step.
+Error feedback adds the error of one update to the next, so the sum of the sent updates stays within
+one quantization step of the exact sum (Seide et al., Interspeech 2014, section 3; Karimireddy et
+al., ICML 2019, algorithm 2). The update (the difference from the current parameters) is quantized
+rather than the parameters, because its values, and hence the step, are small.
 """
 
 from __future__ import annotations
@@ -17,21 +17,21 @@ from numpy.typing import NDArray
 from swarm_consensus.protocols.model_exchange.architecture import Vector
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 
-# Numbers that share a scale in INT8: one outlier makes the step of its block coarse, not of all.
+# Number of INT8 values that share a scale, so an outlier coarsens only its own block.
 BLOCK = 256
 LEVELS = 127
 INT8_MAX = np.float32(3e38)
 
 
 class Encoding(Enum):
-    """How an update goes over the radio; little endian. The numbers stand in manifests."""
+    """Wire encoding of an update, little-endian. The values are stored in manifests."""
 
     FLOAT32 = 1
     FLOAT16 = 2
-    INT8 = 3  # a float32 scale for each BLOCK numbers, all scales first, then a byte a number
+    INT8 = 3  # one float32 scale per BLOCK values; all scales first, then one byte per value
 
     def size(self, count: int) -> int:
-        """Return the bytes of `count` numbers."""
+        """Return the encoded size of `count` values in bytes."""
         if self is Encoding.INT8:
             return 4 * -(-count // BLOCK) + count
         return count * (4 if self is Encoding.FLOAT32 else 2)
@@ -39,7 +39,7 @@ class Encoding(Enum):
 
 def encode(update: Vector, encoding: Encoding) -> bytes:
     """
-    Return an update in an encoding; what does not fit is cut to its bounds.
+    Encode an update, clipping values that are out of range.
 
     :param update: shape (count,), finite.
     """
@@ -49,10 +49,10 @@ def encode(update: Vector, encoding: Encoding) -> bytes:
         largest = np.finfo(np.float16).max
         halves: NDArray[np.float16] = np.clip(update, -largest, largest).astype('<f2')
         return halves.tobytes()
-    # Below the largest float32, so that a scale that was rounded up times LEVELS still is one.
+    # Clip below the float32 maximum, so that a rounded-up scale times LEVELS stays finite.
     blocks = _blocks(np.clip(update, -INT8_MAX, INT8_MAX))
     scales: Vector = (np.abs(blocks).max(axis=1) / np.float32(LEVELS)).astype('<f4')
-    # Where the numbers are so small that a step has no float32, nothing of them is sent.
+    # A block whose step underflows float32 is sent as zeros.
     steps = np.where(scales > 0, scales, np.float32(1))[:, None]
     levels: NDArray[np.int8] = np.clip(np.rint(blocks / steps), -LEVELS, LEVELS).astype(np.int8)
     levels[scales == 0] = 0
@@ -61,10 +61,10 @@ def encode(update: Vector, encoding: Encoding) -> bytes:
 
 def decode(data: bytes, encoding: Encoding, count: int) -> Vector:
     """
-    Return the update that was encoded, the same in every bit on every robot.
+    Decode an update, with bit-identical results on every robot.
 
     :returns: shape (count,), finite.
-    :raises ParametersError: the bytes are not what the encoding says.
+    :raises ParametersError: the data is invalid for the encoding.
     """
     if len(data) != encoding.size(count):
         raise ParametersError(
@@ -86,7 +86,7 @@ def decode(data: bytes, encoding: Encoding, count: int) -> Vector:
 
 
 def _blocks(vector: Vector) -> Vector:
-    """Return a vector as rows of BLOCK numbers, the last filled up with zeros."""
+    """Reshape a vector into rows of BLOCK values, zero-padding the last."""
     rows = -(-vector.size // BLOCK)
     padded = np.zeros(rows * BLOCK, np.float32)
     padded[: vector.size] = vector
@@ -95,13 +95,12 @@ def _blocks(vector: Vector) -> Vector:
 
 class ErrorFeedback:
     """
-    What of this robot's updates has not reached the others yet.
+    Quantization error of this robot's updates that is still to be sent.
 
-    The error of an update counts only once that update is part of the parameters in force. One
-    that a newer one took the place of, or that no merge took, has reached nobody, and neither has
-    its error.
+    An update's error counts only once the update is part of the current parameters. If the update
+    was superseded or never merged, its error is discarded with it.
 
-    :param count: numbers in an update.
+    :param count: number of values in an update.
     """
 
     def __init__(self, count: int) -> None:
@@ -110,14 +109,14 @@ class ErrorFeedback:
 
     @property
     def residual(self) -> Vector:
-        """Return the error that goes into the next update, shape (count,)."""
+        """Return the error to add to the next update, shape (count,)."""
         return self._residual
 
     def compress(self, version: int, update: Vector, encoding: Encoding) -> bytes:
         """
-        Encode an update, with what is left of those before.
+        Encode an update plus the residual of earlier updates.
 
-        :param version: of the contribution that it becomes.
+        :param version: version of the resulting contribution.
         :param update: shape (count,).
         """
         wanted = (update + self._residual).astype(np.float32)
@@ -126,7 +125,7 @@ class ErrorFeedback:
         return data
 
     def applied(self, version: int) -> None:
-        """Take note that the update of a version is part of the parameters in force."""
+        """Record that a version's update is now part of the current parameters."""
         if self._open is not None and self._open[0] == version:
             self._residual = self._open[1]
             self._open = None

@@ -1,4 +1,4 @@
-"""The chunks that others have asked for: a bounded queue in which each robot has its turn."""
+"""Bounded round-robin queue of the chunks that other robots have requested."""
 
 from __future__ import annotations
 
@@ -9,23 +9,24 @@ from swarm_consensus.protocols.model_exchange.effects import Serve
 
 class Serving:
     """
-    What is to be sent.
+    Queue of chunks to send.
 
-    :param per_robot_max: chunks that wait for one robot; it asks again for what found no room.
-    :param robots_max: robots that chunks wait for.
+    :param per_robot_max: maximum number of queued chunks per robot; the robot requests dropped ones
+        again.
+    :param robots_max: maximum number of robots with queued chunks.
     """
 
     def __init__(self, per_robot_max: int, robots_max: int) -> None:
         self._per_robot_max = per_robot_max
         self._robots_max = robots_max
-        # Robot to the hashes that wait for it, both in the order of their turns.
+        # Queued hashes by robot; both levels are in serving order.
         self._queues: OrderedDict[str, OrderedDict[bytes, None]] = OrderedDict()
 
     def __bool__(self) -> bool:
         return bool(self._queues)
 
     def add(self, robot: str, chunk: bytes) -> bool:
-        """Queue a chunk, unless it waits already; False: there is no room."""
+        """Queue a chunk unless it is already queued; return False if the queue is full."""
         queue = self._queues.get(robot)
         if queue is None:
             if len(self._queues) >= self._robots_max:
@@ -37,7 +38,7 @@ class Serving:
         return True
 
     def take(self, count_max: int) -> list[Serve]:
-        """Return what is to be sent now, one chunk for each robot in turn."""
+        """Dequeue the chunks to send now, round-robin across robots."""
         taken: list[Serve] = []
         while self._queues and len(taken) < count_max:
             robot, queue = self._queues.popitem(last=False)

@@ -1,15 +1,14 @@
 """
-Fetches blobs from whoever holds them, and serves the chunks that are held here.
+Fetching of blobs from peers, and serving of locally stored chunks.
 
-A blob is walked down from its root, so every chunk is checked against a hash that is trusted
-already, and it does not matter who sends it. What is held is never asked for again: not after a
-reboot, and not where another blob has the same chunk. Each robot that is asked has a window of
-chunks that may be under way, which grows by one for each full window that came and is halved when
-a chunk is late (AIMD; Chiu and Jain 1989), so that bulk gives way where the radio is full.
+A blob is traversed from its root, so every chunk is verified against an already trusted hash,
+regardless of the sender. Stored chunks are never requested again, even after a reboot or for
+another blob. Each peer has a window of in-flight chunks that grows by one per full window received
+and is halved on a timeout (AIMD; Chiu and Jain 1989), so bulk traffic backs off when the radio is
+congested.
 
-Time is in ticks. What is held is looked up by functions that are given; nothing is read or written
-here. Memory is bounded by the blobs worked on at once and their nodes: the chunks themselves are
-handed over as they come.
+Time is in ticks. This module does no I/O; it looks up stored chunks through callbacks. Memory is
+bounded by the active blobs and their nodes, because chunks are passed to the caller as they arrive.
 """
 
 from __future__ import annotations
@@ -40,9 +39,9 @@ from swarm_consensus.protocols.model_exchange.serving import Serving
 from swarm_consensus.protocols.values import value
 
 WINDOW_FIRST = 4.0
-# A chunk that is late is waited for twice as long the next time, up to this many times.
+# Maximum backoff factor; a chunk's timeout doubles with each retry.
 PATIENCE_MAX = 64
-# Chunks that cannot be asked for now, after which the rest is left for the next tick.
+# After skipping this many chunks that cannot be requested, defer the rest to the next tick.
 PASSED_OVER_MAX = 256
 _NOTHING = Batch()
 
@@ -50,17 +49,17 @@ _NOTHING = Batch()
 @value
 class TransferConfig:
     """
-    How much at once.
+    Limits and timeouts of blob transfers.
 
-    :param answer_ticks: time for a chunk to come, before it is asked for again.
-    :param lacking_ticks: time after which a robot that did not hold a chunk may be asked again.
-    :param window_max: chunks under way from one robot, at most HASHES_MAX.
-    :param serve_per_tick: chunks sent a tick, to all robots together.
-    :param waiting_max: blobs wanted at once; one more is refused.
-    :param active_max: blobs of them that are fetched at once, the rest in the order of asking.
-    :param served_per_robot_max: chunks that wait to be sent to one robot.
-    :param served_robots_max: robots that chunks wait for.
-    :raises ValueError: a window that one message could not ask for.
+    :param answer_ticks: timeout after which a chunk is requested again.
+    :param lacking_ticks: delay before a robot that lacked a chunk may be asked again.
+    :param window_max: maximum number of in-flight chunks per robot, at most HASHES_MAX.
+    :param serve_per_tick: total number of chunks sent per tick.
+    :param waiting_max: maximum number of pending blobs; further requests are refused.
+    :param active_max: maximum number of blobs fetched concurrently; the rest wait in request order.
+    :param served_per_robot_max: maximum number of chunks queued for one robot.
+    :param served_robots_max: maximum number of robots with queued chunks.
+    :raises ValueError: the window is too large for one request message.
     """
 
     answer_ticks: int = 25
@@ -80,14 +79,14 @@ class TransferConfig:
 @dataclass(slots=True)
 class _Want:
     """
-    A chunk that is missing.
+    A missing chunk.
 
-    :ivar users: the blobs that it belongs to, and what it is in each. Only a blob that contradicts
-        itself sees another part in it than the rest.
-    :ivar asked: robots that were ever asked, whose late answers are welcome.
-    :ivar lacking: robots that do not hold it, or sent something else, until the tick.
-    :ivar holder: robot that it is under way from; '': nobody.
-    :ivar due: tick until which it is waited for, or nobody is asked.
+    :ivar users: the blobs that contain the chunk, and its part in each. The part differs only in an
+        inconsistent blob.
+    :ivar asked: all robots asked so far; their late responses are accepted.
+    :ivar lacking: robots that lack the chunk or sent wrong data, each with an expiry tick.
+    :ivar holder: robot with a request in flight; '' if there is none.
+    :ivar due: tick at which the request times out, or before which no request is sent.
     """
 
     users: dict[Blob, Part] = field(default_factory=dict)
@@ -100,7 +99,7 @@ class _Want:
 
 @dataclass(slots=True)
 class _Fetch:
-    """A blob that is wanted; `missing` counts its chunks among the wants."""
+    """A requested blob; `missing` is the number of its chunks in the wants."""
 
     sources: frozenset[str]
     active: bool = False
@@ -109,7 +108,7 @@ class _Fetch:
 
 @dataclass(slots=True)
 class _Peer:
-    """How much a robot is asked for at once."""
+    """Request window for one peer."""
 
     window: float = WINDOW_FIRST
     under_way: int = 0
@@ -117,11 +116,11 @@ class _Peer:
 
 class Transfer:
     """
-    One robot's part in the exchange of blobs.
+    State machine for one robot's blob transfers.
 
-    :param random: chooses among robots that are as good.
-    :param held: whether a chunk is held here.
-    :param read: the bytes of a chunk that is held here; used for nodes only.
+    :param random: breaks ties between equally suitable robots.
+    :param held: returns whether a chunk is stored locally.
+    :param read: returns the bytes of a stored chunk; used for nodes only.
     """
 
     def __init__(
@@ -138,7 +137,7 @@ class Transfer:
         self._under_way: dict[bytes, _Want] = {}
         self._peers: dict[str, _Peer] = {}
         self._serving = Serving(config.served_per_robot_max, config.served_robots_max)
-        # Chunks of this batch, which are not yet held.
+        # Chunks received in this batch and not yet stored.
         self._fresh: dict[bytes, bytes] = {}
         self._send: list[Send] = []
         self._serve: list[Serve] = []
@@ -146,7 +145,7 @@ class Transfer:
 
     @property
     def idle(self) -> bool:
-        """Whether nothing is wanted and nothing waits to be sent."""
+        """Whether there is nothing to fetch or send."""
         return not self._fetches and not self._serving
 
     @property
@@ -154,14 +153,14 @@ class Transfer:
         """Return the blobs that have not arrived yet."""
         return self._fetches.keys()
 
-    # -- what is wanted ---------------------------------------------------------------------------
+    # -- requests ----------------------------------------------------------------------------------
 
     def want(self, blob: Blob, sources: Collection[str]) -> bool:
         """
-        Fetch a blob; told by Arrived, at once where all of it is held.
+        Fetch a blob; Arrived reports completion, immediately if it is already stored.
 
-        :param sources: robots that should hold it, asked before others.
-        :returns: False where too many are wanted already.
+        :param sources: robots expected to hold the blob; they are asked first.
+        :returns: False if too many blobs are pending.
         """
         fetch = self._fetches.get(blob)
         if fetch is not None:
@@ -174,7 +173,7 @@ class Transfer:
         return True
 
     def forget(self, blob: Blob) -> None:
-        """Fetch a blob no longer; what came of it stays held."""
+        """Stop fetching a blob; chunks already received stay stored."""
         if self._fetches.pop(blob, None) is None:
             return
         for chunk, want in tuple(self._wants.items()):
@@ -185,7 +184,7 @@ class Transfer:
         self._activate()
 
     def _activate(self) -> None:
-        """Begin with as many blobs as may be fetched at once."""
+        """Start pending fetches up to the concurrency limit."""
         while True:
             waiting = [each for each in self._fetches.items() if not each[1].active]
             if not waiting or len(self._fetches) - len(waiting) >= self._config.active_max:
@@ -195,7 +194,7 @@ class Transfer:
             self._walk(blob, fetch, blob.whole)
 
     def _walk(self, blob: Blob, fetch: _Fetch, top: Part) -> None:
-        """Find what is missing below a part, and end the blob where nothing is missing at all."""
+        """Find the missing chunks below a part, and finish the blob if it is complete."""
         parts = [top]
         while parts:
             part = parts.pop()
@@ -206,7 +205,7 @@ class Transfer:
                 if data is None or len(data) != part.chunk_bytes or not part.fits(data):
                     self._give_up(blob)
                     return
-                # The first ones last, since the last part is walked next.
+                # Push in reverse order, because the stack pops the last part first.
                 parts.extend(reversed(list(part.children(data))))
         if not fetch.missing:
             del self._fetches[blob]
@@ -226,10 +225,10 @@ class Transfer:
         self._tell.append(Malformed(blob))
         self.forget(blob)
 
-    # -- what comes -------------------------------------------------------------------------------
+    # -- incoming messages -------------------------------------------------------------------------
 
     def receive(self, sender: str, message: Message) -> None:
-        """Take in a message of another robot."""
+        """Process a message from another robot."""
         if isinstance(message, ChunksWanted):
             self._asked(sender, message)
         elif isinstance(message, Chunk):
@@ -274,7 +273,7 @@ class Transfer:
             if part.fits(message.data) and len(message.data) == part.chunk_bytes:
                 self._walk(blob, fetch, part)
             else:
-                # It is what the hash says, and still not what this blob should have there.
+                # The chunk matches its hash but is invalid at this position in the blob.
                 self._give_up(blob)
         self._activate()
 
@@ -284,7 +283,7 @@ class Transfer:
             self._release(chunk, want)
 
     def _release(self, chunk: bytes, want: _Want) -> None:
-        """Take note that a chunk is no longer under way."""
+        """Record that a chunk is no longer in flight."""
         if want.holder:
             self._peers[want.holder].under_way -= 1
             del self._under_way[chunk]
@@ -295,11 +294,11 @@ class Transfer:
 
     def tick(self, ticks: int, alive: Collection[str], may_serve: bool = True) -> None:
         """
-        Let time pass, ask for what is missing, and send what was asked for.
+        Advance time, request missing chunks and serve requested ones.
 
-        :param ticks: since the last call.
-        :param alive: the other robots that are there.
-        :param may_serve: whether there is room on the radio for chunks.
+        :param ticks: ticks since the last call.
+        :param alive: the other robots that are alive.
+        :param may_serve: whether the radio has capacity for chunks.
         """
         self._now += ticks
         if self._serving and may_serve:
@@ -340,7 +339,8 @@ class Transfer:
             name = self._choose(want, others, room)
             if not name:
                 if all(name in want.lacking for name in others):
-                    # Looked at again later, and not in each tick: there may be thousands of them.
+                    # Recheck later rather than on every tick: there may be thousands of such
+                    # chunks.
                     want.due = self._now + self._config.answer_ticks
                 passed_over += 1
                 if passed_over == PASSED_OVER_MAX:
@@ -358,7 +358,7 @@ class Transfer:
         self._send += [Send(name, ChunksWanted(tuple(each))) for name, each in asked.items()]
 
     def _choose(self, want: _Want, others: list[str], room: dict[str, int]) -> str:
-        """Return the robot to ask for a chunk; '' where nobody can be asked now."""
+        """Return the robot to ask for a chunk, or '' if none is available now."""
         for name, until in tuple(want.lacking.items()):
             if until <= self._now:
                 del want.lacking[name]
@@ -366,17 +366,17 @@ class Transfer:
         if not able:
             return ''
         sources = frozenset[str]().union(*(self._fetches[blob].sources for blob in want.users))
-        # Those that made it before others; after a time-out, whoever has the most room.
+        # Prefer the blob's sources; after timeouts, use the peer with the most free window.
         known = [name for name in able if name in sources]
         if known and want.attempts < 2:
             able = known
         most = max(room[name] for name in able)
         return self._random.choice([name for name in able if room[name] == most])
 
-    # -- the way out ------------------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def take(self) -> Batch:
-        """Return what is to be done; everything in `keep` is held afterwards."""
+        """Return the pending batch; the chunks in `keep` are then assumed to be stored."""
         if not (self._fresh or self._send or self._serve or self._tell):
             return _NOTHING
         batch = Batch(

@@ -1,8 +1,8 @@
 """
-What a decision on the parameters in force says: all that is needed to make them again.
+A decided model version, with everything needed to rebuild its parameters.
 
-It stands in the value of the decision, so it has one form in bytes, and it is checked like
-anything that a peer sent.
+It is stored as the decision's value, so it has a canonical encoding and is validated like any input
+from a peer.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from swarm_consensus.protocols.model_exchange.merge import Rule, RuleKind
 from swarm_consensus.protocols.model_exchange.quantise import Encoding
 from swarm_consensus.protocols.values import value
 
-# Form, rule, trim, architecture, base, size and root of the result, contributions; big endian.
+# Format, rule, trim, architecture, base, result size and root, contribution count; big-endian.
 _HEAD = struct.Struct('>BBH32s32sI32sH')
-# Of a contribution what the head does not say: version, weight, encoding, size and root of the
-# update, and the length of the robot's name, which follows.
+# Per-contribution fields: version, weight, encoding, update size and root, and the length of the
+# robot name that follows.
 _ENTRY = struct.Struct('>QdBI32sH')
 _FORM = 1
 
@@ -29,12 +29,12 @@ class ModelVersion:
     """
     Parameters that the swarm has decided to run.
 
-    :param architecture: hash of the architecture, its 32 bytes.
-    :param base: name of the parameters that were in force before.
-    :param rule: by which the contributions were merged.
-    :param contributions: to that base, in the order of their robots.
+    :param architecture: 32-byte hash of the architecture.
+    :param base: root hash of the previous parameters.
+    :param rule: rule used to merge the contributions.
+    :param contributions: contributions to the base, sorted by robot.
     :param result: the merged parameters in their canonical form.
-    :raises ParametersError: a field out of its bounds.
+    :raises ParametersError: a field is out of bounds.
     """
 
     architecture: bytes
@@ -56,7 +56,7 @@ class ModelVersion:
                 )
 
     def encoded(self) -> bytes:
-        """Return the version as bytes; the only form that it has."""
+        """Return the canonical encoding of the version."""
         parts = [
             _HEAD.pack(
                 _FORM,
@@ -87,9 +87,9 @@ class ModelVersion:
 
 def version_from(data: bytes) -> ModelVersion:
     """
-    Return the version in the value of a decision.
+    Decode the version from a decision's value.
 
-    :raises ParametersError: there is none in it.
+    :raises ParametersError: the value is not a valid version.
     """
     try:
         form, kind, trim, architecture, base, size, root, count = _HEAD.unpack_from(data)

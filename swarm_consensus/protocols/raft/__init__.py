@@ -1,9 +1,9 @@
 """
 Raft without I/O: elections, a replicated log, snapshots, linearizable reads, leadership transfer.
 
-After Diego Ongaro, "Consensus: Bridging Theory and Practice" (Stanford, 2014), with pre-vote and
-check-quorum. `raft.py` has the machine and how to drive it, `effects.py` what it wants done and
-in which order, `messages.py` what goes between robots.
+Based on Diego Ongaro, "Consensus: Bridging Theory and Practice" (Stanford, 2014), with pre-vote and
+check-quorum. See `raft.py` for the state machine and its use, `effects.py` for the effects and
+their order, and `messages.py` for the messages.
 """
 
 from swarm_consensus.protocols.raft.config import RaftConfig

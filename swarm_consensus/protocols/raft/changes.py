@@ -1,13 +1,12 @@
 """
-Arithmetic of membership changes: pure functions, tested against slow obvious twins.
+Pure functions for membership changes, tested against naive reference versions.
 
-A change of voters goes by joint consensus (thesis 4.3): from the membership in force to a joint
-one, in which old and new voters must both agree, and from there to the new one. So any two
-quorums of memberships that follow each other share a robot, however many voters change at once. A
-change of learners alone changes no quorum and needs no joint phase.
+Voter changes use joint consensus (thesis 4.3): the current membership changes to a joint one, which
+needs both old and new voters to agree, and then to the new one. Any two quorums of consecutive
+memberships therefore overlap, however many voters change. Changing only learners affects no quorum
+and needs no joint phase.
 
-A robot is made a voter only where it is a learner already, so that it holds the log before its
-voice is needed (4.2.1).
+Only a learner can be promoted to voter, so that it has the log before its vote is needed (4.2.1).
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from swarm_consensus.protocols.raft.entry import Membership
 
 ROBOTS_MAX = 4096
 NAME_BYTES_MAX = 255
-# A name, a colon and a number of 63 bits.
+# A name, a colon and a 63-bit number.
 TOKEN_BYTES_MAX = NAME_BYTES_MAX + 20
 
 _FORMAT = 1
@@ -28,11 +27,11 @@ _U16 = struct.Struct('<H')
 
 def encode_membership(membership: Membership) -> bytes:
     """
-    Return a membership as bytes: equal memberships give equal bytes.
+    Serialize a membership; equal memberships give equal bytes.
 
-    :param membership: a sound one (`is_sound`).
-    :returns: a format byte, then of each field, in their order, the number of names and each name
-        with its length; numbers are 16 bits, little-endian, names UTF-8.
+    :param membership: a valid membership (`is_sound`).
+    :returns: a format byte, then for each field the name count and the length-prefixed names;
+        numbers are 16-bit little-endian, names are UTF-8.
     """
     parts = [bytes([_FORMAT])]
     for names in _fields(membership):
@@ -44,7 +43,7 @@ def encode_membership(membership: Membership) -> bytes:
 
 
 def decode_membership(data: bytes) -> Membership | None:
-    """Return the membership in these bytes, or None where they hold no sound one."""
+    """Deserialize a membership, or return None if it is invalid."""
     if data[:1] != bytes([_FORMAT]):
         return None
     fields = []
@@ -62,7 +61,7 @@ def decode_membership(data: bytes) -> Membership | None:
     except (struct.error, UnicodeDecodeError):
         return None
     membership = Membership(*fields)
-    # A name that was cut off at the end leaves the place beyond it.
+    # A truncated last name leaves the offset past the end of the data.
     return membership if at == len(data) and is_sound(membership) else None
 
 
@@ -72,7 +71,7 @@ def _fields(membership: Membership) -> tuple[tuple[str, ...], ...]:
 
 
 def is_sound(membership: Membership) -> bool:
-    """Return whether a membership contradicts itself nowhere, and its names are bounded."""
+    """Return whether a membership is consistent and within the size limits."""
     voters, learners, outgoing, learners_next, readmitted = map(set, _fields(membership))
     return (
         all(len(set(names)) == len(names) for names in _fields(membership))
@@ -90,15 +89,15 @@ def _fits(name: str, bytes_max: int) -> bool:
     try:
         return 0 < len(name.encode()) <= bytes_max
     except UnicodeEncodeError:
-        # Half of a surrogate pair is no text.
+        # A lone surrogate is not valid text.
         return False
 
 
 def fault(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> str:
     """
-    Return what is wrong with a change to these voters and learners, for people; '' for nothing.
+    Return a readable reason why a membership change is invalid, or '' if it is valid.
 
-    :param membership: the one in force.
+    :param membership: the current membership.
     """
     voters, learners = list(voters), list(learners)
     if membership.joint:
@@ -128,11 +127,11 @@ def begin(
     readmitted: Iterable[str] = (),
 ) -> Membership:
     """
-    Return the membership that begins a legal change: joint, unless the voters stay the same.
+    Return the first membership of a valid change; it is joint if the voters change.
 
-    :param membership: the one in force, not joint.
-    :param readmitted: tokens of losses (HardState.lost) that the change deals with. Of each robot
-        the newest is kept, until the robot is to vote again.
+    :param membership: the current membership, which must not be joint.
+    :param readmitted: log-loss tokens (HardState.lost) that the change handles. Each robot's newest
+        token is kept until the robot becomes a voter again.
     """
     voters, learners = tuple(sorted(voters)), tuple(sorted(learners))
     tokens = {robot_of(token): token for token in (*membership.readmitted, *readmitted)}
@@ -156,12 +155,12 @@ def finish(joint: Membership) -> Membership:
 
 
 def robot_of(token: str) -> str:
-    """Return the robot whose loss a token (HardState.lost) names."""
+    """Return the robot named in a log-loss token (HardState.lost)."""
     return token.rpartition(':')[0]
 
 
 def same(membership: Membership, voters: Iterable[str], learners: Iterable[str]) -> bool:
-    """Return whether a membership, not joint, has just these voters and learners."""
+    """Return whether a membership is not joint and has exactly these voters and learners."""
     return (
         not membership.joint
         and set(membership.voters) == set(voters)

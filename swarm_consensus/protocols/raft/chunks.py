@@ -1,11 +1,11 @@
 """
-A snapshot in pieces: what a leader knows of one on its way to a follower, and what a follower has.
+Leader and follower state of a chunked snapshot transfer.
 
-The follower answers with how much it has from the beginning without gaps, and keeps pieces that
-came too early, so that one that was lost is all that must be sent again. The leader lets a window
-of pieces fly, which opens with each answer that shows progress. Where the answers to heartbeats
-pass and nothing moves, it goes back to what the follower last said, with one piece; it waits twice
-as long each time, since the pieces may only be slow: heartbeats overtake them.
+The follower acknowledges the contiguous prefix it has received and buffers out-of-order chunks, so
+only lost chunks must be resent. The leader keeps a window of chunks in flight, which grows with
+each response that shows progress. If heartbeat responses arrive without progress, it resends one
+chunk from the last reported offset. The wait doubles each time, because heartbeats can overtake
+chunks that are merely slow.
 """
 
 from __future__ import annotations
@@ -17,17 +17,17 @@ from swarm_consensus.protocols.raft.messages import SnapshotChunk
 
 DIGEST_BYTES = 16
 
-# Heartbeat answers without progress after which pieces are sent again: 1, and up to this.
+# Maximum number of heartbeat responses without progress before a resend; starts at 1.
 PATIENCE_MAX = 8
 
 
 def digest_of(data: bytes) -> bytes:
-    """Return what tells whether a snapshot's bytes arrived as they were."""
+    """Return the digest used to verify a snapshot's integrity."""
     return blake2b(data, digest_size=DIGEST_BYTES).digest()
 
 
 class Source:
-    """A snapshot that is being sent, to any number of followers."""
+    """A snapshot being sent to one or more followers."""
 
     __slots__ = ('data', 'digest', 'index', 'mark')
 
@@ -40,14 +40,14 @@ class Source:
 
 class Outgoing:
     """
-    A snapshot on its way to one follower, at the leader.
+    Leader-side state of a snapshot transfer to one follower.
 
-    Holds always: 0 <= received <= sent <= size of the snapshot.
+    Invariant: 0 <= received <= sent <= snapshot size.
 
-    :ivar received: the follower has this much from the beginning, as far as is known.
-    :ivar sent: place of the next piece.
-    :ivar whole: the last piece was sent.
-    :ivar window: pieces that may be under way.
+    :ivar received: number of contiguous bytes that the follower has acknowledged.
+    :ivar sent: offset of the next chunk.
+    :ivar whole: whether the last chunk was sent.
+    :ivar window: maximum number of chunks in flight.
     """
 
     __slots__ = (
@@ -68,26 +68,26 @@ class Outgoing:
         self.sent = 0
         self.whole = False
         self.window = 1
-        # What the follower last said, which is less than `received` after its reboot.
+        # The follower's last reported offset; less than `received` after it reboots.
         self._told = 0
         self._marked = 0
         self._quiet = 0
         self._patience = 1
 
     def wants(self, chunk_bytes: int) -> bool:
-        """Return whether a piece may be sent now."""
+        """Return whether a chunk may be sent now."""
         return not self.whole and self.sent - self.received < self.window * chunk_bytes
 
     def piece_sent(self, size: int) -> None:
-        """Take note that a piece of this size went out."""
+        """Record that a chunk of this size was sent."""
         self.sent += size
         self.whole = self.sent >= len(self.source.data)
 
     def answered(self, received: int, window_max: int) -> None:
-        """Take note of how much the follower says that it has."""
+        """Record the offset that the follower reports."""
         self._told = received
         if received <= self.received:
-            # Late, or the follower was rebooted: if nothing moves, that will be seen.
+            # A late response, or the follower rebooted; stall detection handles a reboot.
             return
         self.received = received
         if self.sent < received:
@@ -97,11 +97,11 @@ class Outgoing:
         self._patience = max(1, self._patience // 2)
 
     def mark(self) -> None:
-        """Take note of how far it is when a heartbeat goes out."""
+        """Record the progress at the time a heartbeat is sent."""
         self._marked = self.received
 
     def heartbeat_answered(self) -> bool:
-        """Return whether there is something to send again, since all has been quiet."""
+        """Return whether the transfer has stalled and chunks must be resent."""
         if self.received > self._marked:
             self._quiet = 0
             return False
@@ -110,7 +110,7 @@ class Outgoing:
             return False
         self._quiet = 0
         self._patience = min(2 * self._patience, PATIENCE_MAX)
-        # A follower that has it all and does not say that it is installed may have been rebooted.
+        # A follower that has all the data but reports no install may have rebooted.
         self.received = self._told if self._told < len(self.source.data) else 0
         self.sent = self.received
         self.whole = False
@@ -120,11 +120,11 @@ class Outgoing:
 
 class Incoming:
     """
-    A snapshot that a follower is being sent.
+    A snapshot that a follower is receiving.
 
-    :param chunk: a piece of it, for what is said of the whole; it is not taken in yet.
-    :param ahead_max: most pieces kept that are not next, which with what has come without gaps
-        is all the memory that it takes.
+    :param chunk: any chunk of the snapshot; only its metadata is used here.
+    :param ahead_max: maximum number of buffered out-of-order chunks; only these and the contiguous
+        prefix use memory.
     """
 
     __slots__ = ('_ahead', '_ahead_max', '_data', 'digest', 'mark', 'size', 'term')
@@ -140,16 +140,16 @@ class Incoming:
 
     @property
     def received(self) -> int:
-        """Bytes from the beginning without gaps."""
+        """Number of contiguous bytes received from the start."""
         return len(self._data)
 
     @property
     def complete(self) -> bool:
-        """Whether all has come."""
+        """Whether all bytes have arrived."""
         return len(self._data) == self.size
 
     def same(self, chunk: SnapshotChunk) -> bool:
-        """Return whether a piece belongs to this snapshot, whoever sends it."""
+        """Return whether a chunk belongs to this snapshot, regardless of its sender."""
         mark = self.mark
         return (
             chunk.index == mark.index
@@ -160,7 +160,7 @@ class Incoming:
         )
 
     def take(self, offset: int, data: bytes) -> None:
-        """Take in a piece, which lies within the size; repeated and overlapping ones are fine."""
+        """Accept a chunk that lies within the size; duplicates and overlaps are allowed."""
         have = self._data
         if offset > len(have):
             if len(self._ahead) < self._ahead_max or offset in self._ahead:
@@ -171,6 +171,6 @@ class Incoming:
             have += self._ahead.pop(first)[len(have) - first :]
 
     def snapshot(self) -> Snapshot | None:
-        """Return the whole, or None where it is not what its digest says."""
+        """Return the complete snapshot, or None if its digest does not match."""
         data = bytes(self._data)
         return Snapshot(self.mark, data) if digest_of(data) == self.digest else None

@@ -1,4 +1,4 @@
-"""How one robot's Raft is set up: each setting with its meaning, unit and consequence."""
+"""Raft configuration of one robot."""
 
 from __future__ import annotations
 
@@ -6,98 +6,98 @@ from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.errors import ConfigError
 from swarm_consensus.protocols.values import value
 
-# Beyond these no honest robot goes. A jump of the term this far would take centuries of
-# elections, so a message that claims it is broken; indexes and terms stay far inside 63 bits.
+# Limits that no honest robot exceeds. Such a term jump would take centuries of elections, so a
+# message that claims one is invalid. Indexes and terms stay well within 63 bits.
 TERM_JUMP_MAX = 2**32
 NUMBER_MAX = 2**62
 
-# What an entry costs on the wire beside its data, for the byte bounds.
+# Per-entry wire overhead, counted toward the byte limits.
 ENTRY_OVERHEAD_BYTES = 32
 
 
-# A voter that refuses for its own higher rank gives up a fifth of it with each of the longest
-# election rounds that pass without a leader, so after five of them it votes for anybody.
+# A voter that denies votes because of its higher priority loses a fifth of that priority per
+# maximum election timeout without a leader. After five it votes for any candidate.
 RANK_DECAY_ROUNDS = 5
 
-# While a snapshot is being sent, entries behind it stay in memory, so that the follower can go on
-# from it: up to this many times trailing_entries.
+# While a snapshot is being sent, up to this many times trailing_entries later entries stay in
+# memory, so that the follower can continue from the snapshot.
 TRAILING_FACTOR_SENDING = 8
 
-# Election timeouts that a leader leads before it hands over to a robot of higher rank; twice as
-# many after each attempt that failed, up to HANDOVER_TIMEOUTS_MAX, as each one costs a pause.
+# Election timeouts before a leader hands over to a higher-priority robot. Each attempt causes a
+# pause, so the wait doubles after a failure, up to HANDOVER_TIMEOUTS_MAX.
 HANDOVER_TIMEOUTS = 8
 HANDOVER_TIMEOUTS_MAX = 128
 
-# Election timeouts of silence after which a voter is given up, where nothing is configured.
+# Default number of election timeouts after which a silent voter is replaced.
 REPLACE_TIMEOUTS = 30
 
 
 @value
 class RaftConfig:
     """
-    Settings of one robot's Raft.
+    Raft settings of one robot.
 
-    Times are ticks; the length of a tick is the caller's choice.
+    Times are in ticks; the caller chooses the tick length.
 
     :param robot: name of this robot.
-    :param voters: robots that count for elections and commits, in any order; the same at every
-        robot. It holds only until the log or a snapshot says otherwise.
-    :param learners: robots that hold the log and do not count.
-    :param election_ticks: silence of the leader after which an election may start; each robot
-        waits a random time in [election_ticks, 2 * election_ticks). Also how long a leader goes
-        on without a quorum. Longer: slower failover. Shorter: elections by mere delay.
-    :param heartbeat_ticks: time between two heartbeats; also how soon a lost append is noticed.
-        Smaller than election_ticks, 5 to 10 times smaller serves well.
-    :param append_bytes_max: bytes of entries in one append (each counts its data and
-        ENTRY_OVERHEAD_BYTES). One entry goes out whatever its size.
-    :param append_target_bytes: where the caller may hold appends back while heartbeats go on, as a
-        byte budget does: an append of so many bytes takes no further entries, and `Raft.pause`
-        tells when they are held back. 0: they leave in the order in which they were made.
-    :param inflight_appends_max: appends under way to one follower before the leader waits for
-        an answer. Times append_bytes_max, this bounds the bytes under way.
-    :param entry_bytes_max: largest data of one proposal; a larger one is refused. Must fit in an
+    :param voters: robots that count toward elections and commits, in any order; must match on all
+        robots. The log or a snapshot overrides it.
+    :param learners: robots that replicate the log but do not vote.
+    :param election_ticks: election timeout; each robot waits a random time in [election_ticks, 2 *
+        election_ticks) without leader contact. A leader also steps down after this long without a
+        quorum. Longer values slow failover; shorter ones cause spurious elections.
+    :param heartbeat_ticks: heartbeat interval, which is also the time to detect a lost append. Must
+        be less than election_ticks, ideally by a factor of 5 to 10.
+    :param append_bytes_max: maximum bytes of entries per append (data plus ENTRY_OVERHEAD_BYTES
+        each). A single entry is sent regardless of size.
+    :param append_target_bytes: size at which an append takes no more entries, for callers that may
+        delay appends but not heartbeats (as a byte budget does) and report this with `Raft.pause`.
+        0 if messages are sent in creation order.
+    :param inflight_appends_max: maximum number of unacknowledged appends per follower. Multiplied
+        by append_bytes_max, it bounds the bytes in flight.
+    :param entry_bytes_max: maximum payload of a proposal; larger ones are refused. Must fit in an
         append.
-    :param uncommitted_bytes_max: bytes appended by a leader, or waiting at another robot, and
-        not yet committed. Beyond it proposals are refused as OVERLOADED until some commit. One is
-        taken whatever its size where nothing else is under way.
-    :param proposals_max: proposals of this robot under way at once; beyond it OVERLOADED.
-    :param reads_max: reads under way at once, own and forwarded ones apart; beyond it OVERLOADED.
-    :param proposal_ticks: deadline of a proposal or read where the caller gives none.
-    :param retry_ticks: time after which a forwarded proposal or read that got no answer is sent
-        again; 0: one and a half heartbeat_ticks, at least 2. The leader knows repetitions for what
-        they are: too short a time costs messages only, too long a one delays what was lost.
-    :param trailing_entries: entries in front of a snapshot that stay in memory, so that a follower
-        that is a little behind gets entries and not the whole state.
-    :param snapshot_chunk_bytes: state in one piece of a snapshot on its way; a frame must hold it.
-    :param snapshot_window: pieces under way to one follower, and pieces that a follower keeps
-        that came too early. Times snapshot_chunk_bytes, this bounds the bytes under way.
-    :param snapshot_bytes_max: largest snapshot that is taken, at every robot the same: a larger
-        one that is sent is dropped as TOO_LARGE, and the robot that needs it stays behind. A robot
-        holds its latest in memory, and one more while it sends or is sent one.
-    :param priority: rank of this robot as leader; 0 is the lowest. A voter whose own rank is
-        higher does not vote for a candidate whose log is no better than its own; this wears off
-        (RANK_DECAY_ROUNDS) while there is no leader. A leader hands over to a caught-up voter of
-        higher rank, at most once in HANDOVER_TIMEOUTS. It never costs safety, and each robot may
-        change its own at a reboot.
-    :param robots: all robots of the swarm, members or not: their messages are let through, so
-        that a robot which lags behind a change of membership still hears a leader that it does
-        not know as a member. (): voters and learners.
-    :param voters_max: how many voters the leader keeps by itself, an odd number: it replaces
-        voters that are silent or have lost their log by learners, promotes learners where voters
-        are too few, and demotes voters where they are too many. 0: membership changes only where
-        somebody asks for it.
-    :param replace_ticks: silence after which a voter is replaced, and time that a learner must
-        have been heard without a gap before it is promoted; 0: REPLACE_TIMEOUTS election timeouts.
-        Shorter: less time with one failure less to spare, more changes where robots come and go.
-    :param clock_drift_percent: bound of how much slower one robot's ticks may be than another's,
-        for lease reads: a leader that a quorum has just heard answers reads without a round. The
-        same at every robot. Every tick that passed must then be given, be it late and at once,
-        before anything else is taken in: a leader whose time stood still would answer from the
-        past. A rebooted robot votes only after election_ticks. -1: no leases.
-    :param founding_ticks: how long a candidate that has no log waits for the answers of all robots,
-        beyond those of a majority: one of them may hold a log in which this robot has no place
-        (outsiders.py). Nobody waits where all answer, nor once there is a log. 0: nobody asks.
-    :raises ConfigError: settings that contradict each other, with what to change.
+    :param uncommitted_bytes_max: maximum uncommitted bytes, appended at the leader or pending at
+        another robot. Further proposals are refused as OVERLOADED until some commit. A proposal of
+        any size is accepted if nothing else is pending.
+    :param proposals_max: maximum number of pending local proposals; further ones get OVERLOADED.
+    :param reads_max: maximum number of pending reads, counted separately for local and forwarded
+        reads; further ones get OVERLOADED.
+    :param proposal_ticks: default timeout of a proposal or read.
+    :param retry_ticks: retry interval for an unanswered forwarded proposal or read; 0 means 1.5 *
+        heartbeat_ticks, at least 2. The leader detects duplicates, so a short interval only costs
+        messages; a long one delays recovery from loss.
+    :param trailing_entries: number of entries before a snapshot kept in memory, so that a slightly
+        lagging follower receives entries instead of the whole state.
+    :param snapshot_chunk_bytes: payload size of a snapshot chunk; must fit in a frame.
+    :param snapshot_window: maximum number of chunks in flight per follower, and of out-of-order
+        chunks that a follower buffers. Multiplied by snapshot_chunk_bytes, it bounds the bytes in
+        flight.
+    :param snapshot_bytes_max: maximum snapshot size; must match on all robots. A larger snapshot is
+        dropped as TOO_LARGE, and its receiver cannot catch up. A robot keeps its latest snapshot in
+        memory, plus one more during a transfer.
+    :param priority: leader priority of this robot; 0 is the lowest. A voter with higher priority
+        rejects a candidate whose log is no newer than its own; this decays (RANK_DECAY_ROUNDS)
+        while there is no leader. A leader hands over to a caught-up voter with higher priority at
+        most once per HANDOVER_TIMEOUTS. It never affects safety and may change at a reboot.
+    :param robots: all robots of the swarm, including non-members. Their messages are accepted, so a
+        robot that missed a membership change can still follow a leader it does not know as a
+        member. () means voters and learners.
+    :param voters_max: number of voters that the leader maintains automatically; must be odd. It
+        replaces voters that are silent or have lost their log with learners, and promotes or
+        demotes robots to reach this number. 0 disables automatic changes.
+    :param replace_ticks: time after which a silent voter is replaced, and for which a learner must
+        be continuously reachable before promotion; 0 means REPLACE_TIMEOUTS election timeouts.
+        Shorter values restore fault tolerance sooner but cause more changes under churn.
+    :param clock_drift_percent: maximum tick rate drift between robots, for lease reads: a leader
+        recently acknowledged by a quorum serves reads without a round trip. Must match on all
+        robots. The caller must then deliver all elapsed ticks, late and batched if necessary,
+        before any other input, or the leader could serve stale reads. A rebooted robot votes only
+        after election_ticks. -1 disables leases.
+    :param founding_ticks: how long a candidate without a log waits for responses from all robots,
+        beyond a majority, because one may hold a log that excludes this robot (outsiders.py). There
+        is no wait if all respond or a log exists. 0 disables the check.
+    :raises ConfigError: the settings are inconsistent; the message says what to change.
     """
 
     robot: str
@@ -126,7 +126,7 @@ class RaftConfig:
     founding_ticks: int = 0
 
     def __post_init__(self) -> None:
-        """Check what the types cannot say."""
+        """Validate the constraints that the types cannot express."""
         if not self.robot:
             raise ConfigError('`robot` is empty; give this robot its name')
         self._check_members()
@@ -202,10 +202,10 @@ class RaftConfig:
     @property
     def lease_ticks(self) -> int:
         """
-        Ticks that a lease lasts from the tick in which its round began; 0: no leases.
+        Lease duration in ticks from the start of its round; 0 if leases are disabled.
 
-        One tick less than the drift alone allows: what lasts n ticks at a voter is longer than
-        n - 1 of its ticks.
+        It is one tick shorter than the drift alone allows, because a voter's n-tick wait only
+        guarantees more than n - 1 tick periods.
         """
         if self.clock_drift_percent < 0:
             return 0
@@ -213,10 +213,10 @@ class RaftConfig:
 
     @property
     def give_up_ticks(self) -> int:
-        """Silence after which a voter is replaced."""
+        """Number of ticks after which a silent voter is replaced."""
         return self.replace_ticks or REPLACE_TIMEOUTS * self.election_ticks
 
     @property
     def membership(self) -> Membership:
-        """Membership that holds until the log or a snapshot says otherwise."""
+        """Initial membership, used until the log or a snapshot overrides it."""
         return Membership(self.voters, self.learners)

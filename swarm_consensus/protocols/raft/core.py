@@ -1,9 +1,9 @@
 """
-Ground floor of the machine: term, vote, role, time, and what is waiting to be handed out.
+Base layer of the Raft state machine: term, vote, role, time and pending effects.
 
-The machine is built in floors, each a class over the one below: `Core` (here), `Election`,
-`Replication`, `Snapshots`, `Transfer`, `Reads`, `Proposals`, and on top `Raft` with the calls from
-outside. A floor knows those below it, and hears of theirs by overriding the hooks named `_on_...`.
+Each layer subclasses the one below: `Core` (here), `Election`, `Replication`, `Snapshots`,
+`Transfer`, `Reads`, `Proposals`, and finally `Raft` with the public API. A layer uses the layers
+below it and receives their events by overriding the `_on_...` hooks.
 """
 
 from __future__ import annotations
@@ -25,23 +25,25 @@ from swarm_consensus.protocols.raft.status import Drop, Role
 
 class Core:
     """
-    State that all floors share. Attributes hold between calls:
+    State shared by all layers. The following holds between calls:
 
-    :ivar _term: latest term seen, and `_vote` this robot's vote in it; both go into the next
-        `Persist` when they change, before any promise that rests on them.
-    :ivar _lost: token of the loss of this robot's log; '' for none (HardState.lost).
-    :ivar _leader: leader of `_term`, '' for none known; own name exactly when role is LEADER.
-    :ivar _membership: who holds the log: the latest of `_memberships`, which know since when.
-    :ivar _known: whose messages are taken in: all robots that the configuration names, and all
-        that ever were members while this robot ran. Who is a member now does not matter here: this
-        robot, or the other, may lag behind.
+    :ivar _term: latest term seen; `_vote` is this robot's vote in it. Changes to either go into the
+        next `Persist`, before any message that depends on them.
+    :ivar _lost: token for the loss of this robot's log (HardState.lost); '' if there is none.
+    :ivar _leader: leader of `_term`, or '' if unknown; equals this robot's name exactly when the
+        role is LEADER.
+    :ivar _membership: current membership, the latest in `_memberships`, which also stores the
+        indexes.
+    :ivar _known: robots whose messages are accepted: all configured robots and all that have been
+        members since this robot started. Current membership is irrelevant, because either side may
+        lag.
     :ivar _now: ticks since start.
-    :ivar _timer: tick from which the election timeout counts: leader last heard, vote given,
-        or campaign begun.
-    :ivar _promised_at: with leases: tick at which a leader of an earlier term was last heard, or
-        of the boot: before it this robot may have heard one.
-    :ivar _orphaned_at: tick since which no leader is known; only where `_leader` is ''.
-    :ivar _dirty: there may be something to hand out.
+    :ivar _timer: tick at which the election timer was reset by leader contact, a granted vote or a
+        new campaign.
+    :ivar _promised_at: for leases, the tick of the last contact with an earlier term's leader, or
+        of the boot, since there may have been contact just before it.
+    :ivar _orphaned_at: tick since which no leader is known; valid only if `_leader` is ''.
+    :ivar _dirty: whether effects may be pending.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -66,7 +68,7 @@ class Core:
                 self._restore_membership(entry)
         self._take_membership()
         self._now = 0
-        # Who never was in a term never heard a leader.
+        # A robot still in term 0 has never had contact with a leader.
         self._promised_at = 0 if self._term else -config.election_ticks
         self._timer = 0
         self._timeout = 0
@@ -86,30 +88,30 @@ class Core:
         self._known |= frozenset(membership.robots)
 
     def _make_handlers(self) -> dict[type[Message], Callable[[Any], None]]:
-        """Return who takes in which message; each floor adds its own."""
+        """Return the handlers by message type; each layer adds its own."""
         return {}
 
     # -- hooks ------------------------------------------------------------------------------
 
     def _on_new_term(self) -> None:
-        """Hear that role or term start anew: what was counted for the old ones is void."""
+        """Handle a new role or term, which invalidates the state kept for the old one."""
 
     def _on_leader_known(self) -> None:
-        """Hear that the term has a leader, be it this robot."""
+        """Handle the discovery of this term's leader, which may be this robot."""
 
     def _on_committed(self, entries: list[Entry]) -> None:
-        """Hear that the commit index moved over these entries."""
+        """Handle newly committed entries."""
 
     # -- role and term ------------------------------------------------------------------------
 
     def _become_follower(self, term: int, leader: str) -> None:
-        """Follow in `term`, which is not below the present one; `leader` '' where unknown."""
+        """Become a follower in `term` (at least the current one); `leader` is '' if unknown."""
         self._enter(term, Role.FOLLOWER)
         if leader:
             self._set_leader(leader)
 
     def _enter(self, term: int, role: Role) -> None:
-        """Take a role in a term; votes of an older term are forgotten."""
+        """Assume a role in a term, clearing the vote if the term is new."""
         if term < self._term:
             raise InvariantError('the term never falls', term=self._term, to=term)
         if term > self._term:
@@ -133,7 +135,7 @@ class Core:
         self._on_leader_known()
 
     def _draw_timeout(self) -> None:
-        """Draw anew how long to wait for a leader, so that robots do not campaign together."""
+        """Randomize the election timeout, so that robots do not campaign simultaneously."""
         ticks = self._config.election_ticks
         self._timeout = ticks + self._random.randrange(ticks)
 
@@ -143,18 +145,18 @@ class Core:
         self._on_committed(entries)
 
     def _take_membership(self) -> None:
-        """Put the latest membership of the log in force: one was set, cut off or installed."""
+        """Adopt the log's latest membership after an append, truncation or snapshot install."""
         self._membership = self._memberships.latest
         self._known |= frozenset(self._membership.robots)
 
     # -- peers --------------------------------------------------------------------------------
 
     def _drop(self, reason: Drop) -> None:
-        """Count a message that is not taken in."""
+        """Count a dropped message."""
         self._drops[reason] = self._drops.get(reason, 0) + 1
 
     def _is_peer(self, robot: str) -> bool:
-        """Return whether this is another member; counts the drop where it is not."""
+        """Return whether the robot is a known peer; count a drop if not."""
         if robot == self._robot:
             self._drop(Drop.OWN_NAME)
             return False
@@ -164,7 +166,7 @@ class Core:
         return True
 
     def _is_term(self, term: int) -> bool:
-        """Return whether an honest robot could be in this term; counts the drop if not."""
+        """Return whether the term is plausible; count a drop if not."""
         if 0 < term <= min(NUMBER_MAX, self._term + TERM_JUMP_MAX):
             return True
         self._drop(Drop.OUT_OF_RANGE)
@@ -172,7 +174,7 @@ class Core:
 
     @property
     def _hears_leader(self) -> bool:
-        """Whether the leader was heard within the election timeout, or is this robot."""
+        """Whether this robot leads or had leader contact within the election timeout."""
         if self._role is Role.LEADER:
             return True
         return bool(self._leader) and self._now - self._timer < self._config.election_ticks
@@ -180,10 +182,10 @@ class Core:
     @property
     def _keeps_promise(self) -> bool:
         """
-        Whether a leader of an earlier term may hold a lease by this robot's answer.
+        Whether an earlier term's leader may hold a lease that this robot acknowledged.
 
-        A leader whose term is known is looked after by `_hears_leader`; but a robot forgets it as
-        soon as it hears of a higher term, which ends no lease.
+        `_hears_leader` covers the current term's leader, but a robot forgets that leader on seeing
+        a higher term, which does not end the lease.
         """
         config = self._config
         return (
@@ -193,7 +195,7 @@ class Core:
 
     @property
     def _is_voter(self) -> bool:
-        """Whether this robot votes in the membership in force."""
+        """Whether this robot is a voter in the current membership."""
         return self._robot in self._membership.voters or self._robot in self._membership.outgoing
 
     def _take_hard_state(self) -> HardState:

@@ -1,4 +1,4 @@
-"""What of one robot has to end at which tick."""
+"""Deadlines of one robot's pending requests."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ WaitingT = TypeVar('WaitingT')
 
 class Deadlines(Generic[WaitingT]):
     """
-    What waits, by the tick at which it has to end.
+    Pending requests, indexed by the tick at which they expire.
 
-    What has ended before is forgotten at once, and not at its tick: that may be an hour away, and
-    tens of thousands may end in each second until then.
+    A request that finishes early is removed immediately. Its deadline may be an hour away, and tens
+    of thousands may finish per second.
 
-    :ivar _due: no tick of it is empty.
+    :ivar _due: requests by deadline; never contains an empty tick.
     """
 
     __slots__ = ('_due',)
@@ -26,7 +26,7 @@ class Deadlines(Generic[WaitingT]):
         return bool(self._due)
 
     def add(self, tick: int, request_id: str, waiting: WaitingT) -> None:
-        """Let a request end at a tick, if it does not before."""
+        """Schedule a request to expire at a tick."""
         due = self._due.get(tick)
         if due is None:
             self._due[tick] = {request_id: waiting}
@@ -35,9 +35,9 @@ class Deadlines(Generic[WaitingT]):
 
     def remove(self, tick: int, request_id: str) -> None:
         """
-        Forget a request that has ended.
+        Remove a finished request.
 
-        :raises KeyError: it does not wait for this tick.
+        :raises KeyError: the request is not scheduled for this tick.
         """
         due = self._due[tick]
         del due[request_id]
@@ -45,6 +45,6 @@ class Deadlines(Generic[WaitingT]):
             del self._due[tick]
 
     def at(self, tick: int) -> tuple[WaitingT, ...]:
-        """Return what has to end at a tick, in the order in which it was added; it stays."""
+        """Return the requests due at a tick, in insertion order, without removing them."""
         due = self._due.get(tick)
         return () if due is None else tuple(due.values())

@@ -1,27 +1,25 @@
 """
-What one step of Raft wants done, as one immutable batch, and the order in which it must be done.
+The effects of one Raft step, as an immutable batch, and their required order.
 
-The caller takes the batches from `Raft.take_effects` and carries them out in the order in which
-it got them. Within a batch:
+The caller gets batches from `Raft.take_effects` and executes them in order. Within a batch:
 
-1. `send_now` may leave at once, even before or while `persist` is written: a leader's appends
-   travel while its own disk still works (thesis 10.2.1).
-2. `persist` is written, after every earlier one. Once it is durable and has an `end`, the caller
-   says so by `Raft.persisted(*end)`: once for each such batch, in order.
-3. `send_after` may leave only once this `persist` and every earlier one is durable. What is in it
-   is a promise (a vote, an acknowledgement, a candidacy) that must outlive a crash. The answer to
-   a heartbeat is one as well: it says how much of the log is durable. Where a write takes so long
-   that the leader would miss the answers, `Raft.sign_of_life` has one that promises nothing.
-4. `install` replaces the state of the state machine, whatever that is; it stands in `persist` of
-   this batch as well. Then `committed` is applied, in order. These entries are durable at a
-   quorum; they were handed out in `persist` by this batch at the latest, so after step 2 they are
-   durable here too.
-5. `reads`, `proposals`, `transfers` and `changes` are answered, after `committed` is applied: their
-   indexes are never above the last entry that was handed out as committed.
+1. `send_now` may be sent immediately, even before or while `persist` is written: a leader
+   replicates in parallel with its own disk write (thesis 10.2.1).
+2. `persist` is written after all earlier ones. If it has an `end`, the caller calls
+   `Raft.persisted(*end)` when it is durable, once per batch and in order.
+3. `send_after` may be sent only once this `persist` and all earlier ones are durable. It contains
+   promises (votes, acknowledgements, candidacies) that must survive a crash. These include
+   heartbeat responses, which report how much of the log is durable. If a write is so slow that the
+   leader would time out, `Raft.sign_of_life` provides a response that promises nothing.
+4. `install` replaces the state machine's state unconditionally; it is also in this batch's
+   `persist`. Then `committed` is applied in order. These entries are durable on a quorum. They were
+   in `persist` of this or an earlier batch, so after step 2 they are also durable locally.
+5. `reads`, `proposals`, `transfers` and `changes` are answered after `committed` is applied. Their
+   indexes never exceed the last entry returned as committed.
 
-A caller that writes synchronously does just that and calls `persisted` after the write. One that
-writes in the background goes on with later batches meanwhile, and holds back what waits for the
-disk. A crash may lose any suffix of the writes that are not durable yet, never a part of one
+A caller that writes synchronously follows these steps and calls `persisted` after the write. One
+that writes in the background continues with later batches and defers the steps that depend on the
+write. A crash may lose any suffix of the writes that are not yet durable, but never part of one
 `persist`.
 """
 
@@ -37,10 +35,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Send:
     """
-    One message, to send once whoever receives it: on DDS several receivers cost one frame.
+    A message, sent once for all recipients: on DDS they share one frame.
 
-    :param to: robots that it is for, never this one; () for every robot.
-    :param message: what to send.
+    :param to: recipients, never including this robot; () for all robots.
     """
 
     to: tuple[str, ...]
@@ -50,14 +47,14 @@ class Send:
 @value
 class Persist:
     """
-    What must become durable, all or nothing, in this order.
+    State to persist atomically, in field order.
 
-    :param hard_state: term and vote, where they changed.
-    :param snapshot: replaces the stored snapshot and the log up to its mark. Where the stored log
-        has the mark's entry, of the mark's term, what follows it stays; else the log is cut off
-        whole. Never older than the stored snapshot.
-    :param entries: log entries without gaps. The first may overwrite: whatever is stored at its
-        index and behind is cut off first. Never more than one place behind the stored end.
+    :param hard_state: term and vote, if they changed.
+    :param snapshot: replaces the stored snapshot and the log up to its mark. If the stored log has
+        an entry with the mark's index and term, later entries are kept; otherwise the whole log is
+        discarded. Never older than the stored snapshot.
+    :param entries: contiguous log entries. The stored log is first truncated from the first entry's
+        index, which is at most one past the stored end.
     """
 
     hard_state: HardState | None = None
@@ -66,7 +63,7 @@ class Persist:
 
     @property
     def end(self) -> tuple[int, int] | None:
-        """Return (index, term) to say to `Raft.persisted` once this is durable; None: nothing."""
+        """Return the (index, term) to pass to `Raft.persisted` once durable, or None."""
         if self.entries:
             return self.entries[-1].index, self.entries[-1].term
         if self.snapshot is not None:
@@ -75,35 +72,35 @@ class Persist:
 
 
 class Outcome(Enum):
-    """How a proposal ended."""
+    """Outcome of a proposal."""
 
     COMMITTED = 'committed'
-    REFUSED = 'refused'  # not in the log, and will not be
-    UNKNOWN = 'unknown'  # the deadline passed; it may yet be committed
+    REFUSED = 'refused'  # not in the log, and never will be
+    UNKNOWN = 'unknown'  # the deadline passed; it may still be committed
 
 
 class Refusal(IntEnum):
-    """Why a proposal or a read was not served; the numbers are on the wire."""
+    """Reason for refusing a proposal or read; the values are part of the wire format."""
 
     NONE = 0
-    NO_QUORUM = 1  # no leader was known until the deadline
-    OVERLOADED = 2  # too much is under way; try again later
-    TOO_LARGE = 3  # data above entry_bytes_max
-    NOT_LEADER = 4  # between robots only: the one that was asked does not lead
-    TRANSFERRING = 5  # leadership was being handed over until the deadline; try again
-    TIMEOUT = 6  # a read that was not confirmed before its deadline
+    NO_QUORUM = 1  # no leader was known before the deadline
+    OVERLOADED = 2  # too many pending requests; retry later
+    TOO_LARGE = 3  # the data exceeds entry_bytes_max
+    NOT_LEADER = 4  # only between robots: the receiver is not the leader
+    TRANSFERRING = 5  # a leadership transfer lasted past the deadline; retry
+    TIMEOUT = 6  # the read was not confirmed before its deadline
 
 
 @value
 class ProposalResult:
     """
-    The end of a proposal; each proposal gets exactly one.
+    Result of a proposal; each proposal gets exactly one.
 
-    :param request_id: which.
-    :param outcome: how it ended.
-    :param index: committed: place in the log. Unknown: place where the leader put it, or 0.
-    :param term: term of that place.
-    :param reason: refused: why.
+    :param request_id: ID of the proposal.
+    :param index: log index if committed; if the outcome is unknown, the index assigned by the
+        leader, or 0.
+    :param term: term of the entry at `index`.
+    :param reason: reason for a refusal.
     """
 
     request_id: str
@@ -116,11 +113,11 @@ class ProposalResult:
 @value
 class ReadResult:
     """
-    The end of a linearizable read; each read gets exactly one.
+    Result of a linearizable read; each read gets exactly one.
 
-    :param request_id: which.
-    :param index: where confirmed, the state with this entry applied, or a later one, answers it.
-    :param reason: NONE where confirmed, else why not.
+    :param request_id: ID of the proposal.
+    :param index: if confirmed, the read can be served once this index is applied.
+    :param reason: NONE if confirmed, otherwise the reason for the refusal.
     """
 
     request_id: str
@@ -129,25 +126,25 @@ class ReadResult:
 
 
 class TransferEnd(Enum):
-    """How a transfer of leadership ended."""
+    """Outcome of a leadership transfer."""
 
-    DONE = 'done'  # the target leads
-    NOT_LEADER = 'not_leader'  # this robot does not lead; ask the one that does
+    DONE = 'done'  # the target is the leader
+    NOT_LEADER = 'not_leader'  # this robot is not the leader; ask the leader
     NO_TARGET = 'no_target'  # not a voter; or none was named, and no other voter is heard
-    REPLACED = 'replaced'  # a transfer to another robot was asked for meanwhile
-    TIMEOUT = 'timeout'  # aborted after an election timeout, or no leader is known since
-    OTHER_LEADER = 'other_leader'  # neither: a robot that is not the target was elected
+    REPLACED = 'replaced'  # superseded by a transfer to another robot
+    TIMEOUT = 'timeout'  # aborted after an election timeout, or no leader has been known since
+    OTHER_LEADER = 'other_leader'  # a robot other than the target was elected
 
 
 @value
 class TransferResult:
     """
-    The end of a transfer of leadership; each gets exactly one.
+    Result of a leadership transfer; each transfer gets exactly one.
 
-    :param target: robot that was to lead; '' where none was named and none was found.
-    :param end: how it ended. After TIMEOUT the target may yet campaign, so what leads is what
-        the status says.
-    :param asked: False where the leader began it itself, for the target's higher rank.
+    :param target: intended leader; '' if none was given or found.
+    :param end: the outcome. After TIMEOUT the target may still campaign; check the status for the
+        leader.
+    :param asked: False if the leader started the transfer because of the target's higher priority.
     """
 
     target: str
@@ -156,23 +153,23 @@ class TransferResult:
 
 
 class ChangeEnd(IntEnum):
-    """How a change of membership ended; the numbers are on the wire."""
+    """Outcome of a membership change; the values are part of the wire format."""
 
     DONE = 0  # committed, and the joint phase is over
-    ILLEGAL = 1  # not a step from the membership in force; the reason says why
-    BUSY = 2  # another change is under way; try again
-    NOT_LEADER = 3  # no leader took it until the deadline; nothing was changed
-    UNKNOWN = 4  # the deadline passed, or the leader changed; the status says what holds
+    ILLEGAL = 1  # invalid for the current membership; see the reason
+    BUSY = 2  # another change is in progress; retry
+    NOT_LEADER = 3  # no leader accepted it before the deadline; nothing changed
+    UNKNOWN = 4  # the deadline passed or the leader changed; check the status
 
 
 @value
 class ChangeResult:
     """
-    The end of a change of membership; each gets exactly one.
+    Result of a membership change; each change gets exactly one.
 
-    :param request_id: which.
-    :param end: how it ended.
-    :param reason: for people; '' where it is done.
+    :param request_id: ID of the proposal.
+    :param end: outcome of the change.
+    :param reason: human-readable reason; '' on success.
     """
 
     request_id: str
@@ -182,7 +179,7 @@ class ChangeResult:
 
 @value
 class Effects:
-    """One batch of work; the order of carrying it out stands at the top of this module."""
+    """One batch of effects; see the module docstring for the execution order."""
 
     send_now: tuple[Send, ...] = ()
     persist: Persist | None = None

@@ -1,17 +1,17 @@
 """
-Second floor: elections with pre-vote (thesis 3.4, 9.6) and the vote (3.6.1).
+Election layer: pre-vote (thesis 3.4, 9.6) and voting (3.6.1).
 
-A robot that stops hearing its leader first asks whether it could win, which changes no term
-anywhere; only a majority of yes makes it raise the term and ask for votes. Whoever still hears a
-leader answers neither question (6.2), so a robot that was cut off cannot disturb the others.
+A robot that loses contact with its leader first holds a pre-vote, which changes no term. Only with
+a majority does it increment the term and request votes. A robot that is in contact with a leader
+ignores both requests (6.2), so a partitioned robot cannot disrupt the others.
 
-Where a disk was put back to an older copy, what was committed can come to have two continuations.
-Nobody overwrites one of them: a robot follows no leader whose log contradicts what is committed
-here. So those that agree go on together, and the others are as cut off.
+If a disk is restored from an older copy, the committed log can diverge. Neither branch is
+overwritten: a robot never follows a leader whose log contradicts its committed entries. Robots that
+agree continue together, and the others are effectively partitioned.
 
-Of two candidates with equal logs the one of higher rank is to lead: it refuses the other its
-vote. The rule for liveness is that of NuRaft and SOFAJRaft: what a voter asks of a candidate
-falls with each round that elects nobody, and is back in full once a leader is known.
+Between candidates with equal logs, the one with higher priority wins by denying the other its vote.
+Liveness follows NuRaft and SOFAJRaft: the priority that a voter requires decays with each failed
+round and is restored once a leader is known.
 """
 
 from __future__ import annotations
@@ -28,20 +28,21 @@ from swarm_consensus.protocols.raft.messages import AppendReply, Message, VoteRe
 from swarm_consensus.protocols.raft.quorum import Tally, halves, tally
 from swarm_consensus.protocols.raft.status import Contradiction, Drop, Role
 
-# Two parts of a swarm that went on from one log, and do not know of each other, come to different
-# terms but once in so many times.
+# Two partitions that continue from the same log pick the same term with a probability of 1 in this
+# number.
 TERMS_APART = 1000
 
 
 class Election(Core):
     """
-    Elections.
+    Layer that runs elections.
 
-    :ivar _votes: answers to this robot's campaign, its own among them.
-    :ivar _apart: the next term that this robot campaigns in is to be one that nobody else comes to.
-    :ivar _contradictions: of each robot whose log contradicts what is committed here, the latest.
-    :ivar _shunned: the leaders among them: until they send a log that does not, they are none to
-        follow; `_tell_from`: when the others are told of it again.
+    :ivar _votes: responses to this robot's campaign, including its own vote.
+    :ivar _apart: whether the next campaign uses a random term that others are unlikely to reach.
+    :ivar _contradictions: latest contradiction of each robot whose log conflicts with the local
+        committed log.
+    :ivar _shunned: leaders with a contradicting log, ignored until they send a consistent one;
+        `_tell_from` is the earliest tick for the next report to the peers.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -61,11 +62,11 @@ class Election(Core):
     @property
     def _may_campaign(self) -> bool:
         """
-        Whether this robot is, or may yet be, a voter, and has kept its promises.
+        Whether this robot is or may still be a voter, and has not lost its log.
 
-        Its log may be the only one with the change that takes its vote: then the others cannot
-        be elected, and it leads until that is committed (thesis 4.2.2). Its own vote does not
-        count there.
+        Its log may be the only one containing the change that demotes it. The others then cannot be
+        elected, so it leads until the change is committed, without counting its own vote (thesis
+        4.2.2).
         """
         return not self._lost and any(
             self._robot in membership.voters or self._robot in membership.outgoing
@@ -78,7 +79,7 @@ class Election(Core):
             self._campaign(pre=True)
 
     def _campaign(self, pre: bool, transfer: bool = False) -> None:
-        """Ask the voters; without `pre` in a new term, voting for itself first."""
+        """Request pre-votes or, without `pre`, start a new term and request votes."""
         if pre:
             self._enter(self._term, Role.PRE_CANDIDATE)
         else:
@@ -101,7 +102,7 @@ class Election(Core):
             self._config.priority,
         )
         send = Send(tuple(voter for voter in voters if voter != self._robot), request)
-        # The vote for itself must outlive a crash, or this robot could vote twice in a term.
+        # Persist the self-vote first, or this robot could vote twice in a term after a crash.
         (self._send_now if pre else self._send_after).append(send)
 
     def _on_leader_known(self) -> None:
@@ -115,15 +116,15 @@ class Election(Core):
             self._become_leader()
 
     def _become_leader(self) -> None:
-        """Lead the term. The floors above add what a leader does."""
+        """Become the leader of this term. Higher layers add the leader's behavior."""
         self._enter(self._term, Role.LEADER)
         self._set_leader(self._robot)
 
     def _agrees(self, leader: str, leads: int, index: int, term: int) -> bool:
         """
-        Return whether a leader with an entry of this term has all that is committed here.
+        Return whether a leader's entry is consistent with the local committed log.
 
-        :param leads: the term in which it leads.
+        :param leads: the leader's term.
         """
         log = self._log
         if not log.contradicts(index, term):
@@ -131,18 +132,18 @@ class Election(Core):
                 self._meet_again(leader)
             return True
         if leader == self._robot or leader not in self._known:
-            # It is counted for what it is.
+            # The caller drops and counts messages from an invalid sender.
             return True
         self._part_from(leader, leads, min(index, log.sealed), term)
         return False
 
     def _part_from(self, leader: str, leads: int, index: int, term: int) -> None:
         """
-        Follow a leader no more whose log contradicts what is committed here.
+        Stop following a leader whose log contradicts the local committed entries.
 
-        :param leads: the term in which it leads.
-        :param index: the place where it does.
-        :param term: of its entry there; 0: not known.
+        :param leads: the leader's term.
+        :param index: index of the contradiction.
+        :param term: term of the leader's entry at that index; 0 if unknown.
         """
         log = self._log
         here = max(log.term(index), 0)
@@ -152,33 +153,34 @@ class Election(Core):
         if leads > self._term or leader == self._leader:
             self._become_follower(leads, '')
         if self._now >= self._tell_from:
-            # To all, and seldom: a leader of the first release would take it for an answer.
+            # Broadcast, and only rarely: a first-release leader would mistake this for a response.
             self._tell_from = self._now + self._config.election_ticks
-            # Where the entry is under a snapshot, the end of that stands for it.
+            # If the entry was compacted, report the snapshot's last index instead.
             place = max(index, log.base_index)
             told = AppendReply(self._term, self._robot, True, place - 1, place, log.term(place))
             self._send_after.append(Send((), told))
             self._dirty = True
 
     def _meet_again(self, leader: str) -> None:
-        """Listen to a leader that may not contradict this log any more."""
+        """Stop ignoring a leader whose log may be consistent again."""
         self._shunned.discard(leader)
         self._contradictions.pop(leader, None)
 
     def keep_apart(self) -> None:
         """
-        Say that robots that are not heard may have gone on from the log that this one has.
+        Report that unreachable robots may have continued from this robot's log.
 
-        It then begins a term that they hardly come to, so that the terms tell two logs apart.
+        The next campaign then uses a term they are unlikely to reach, so that the logs can be
+        distinguished by term.
         """
         self._apart = self._log.last_index > 0
 
     def _is_parting(self, message: AppendReply) -> bool:
         """
-        Return whether a robot says that a leader contradicts what it has committed.
+        Return whether a reply reports that a leader contradicts the sender's committed log.
 
-        As it names a place behind the one that it rejects, which no answer to an append does. It
-        is noted where that place is committed here otherwise.
+        Such a reply has a hint after the rejected index, unlike any normal append response. It is
+        recorded if it also contradicts the local committed log.
         """
         index, term = message.hint_index, message.hint_term
         if not message.rejected or index <= message.index:
@@ -215,18 +217,18 @@ class Election(Core):
                 self._vote = candidate
                 self._hard_state_changed = True
                 self._timer = self._now
-            # The term of the question, not our own: we may be behind, and would seem stale.
+            # Reply with the request's term: ours may be lower and would look stale.
             reply = VoteReply(term, self._robot, True, message.pre)
         else:
-            # Our term frees a candidate that is behind.
+            # Reply with our term, so that a lagging candidate can catch up.
             reply = VoteReply(self._term, self._robot, False, message.pre)
         self._send_after.append(Send((candidate,), reply))
         self._dirty = True
 
     def _would_vote(self, message: VoteRequest) -> bool:
-        """Return whether the vote of the term is free for this candidate, and it is fit."""
+        """Return whether the vote is still available and the candidate is eligible."""
         if self._lost:
-            # It may have voted in this term, or have acknowledged more than its log shows.
+            # Before losing its log, this robot may have voted in this term or acknowledged entries.
             return False
         log = self._log
         if not log.up_to_date(message.last_index, message.last_term):
@@ -236,20 +238,20 @@ class Election(Core):
                 return True
             if self._vote or self._leader:
                 return False
-        # A learner votes too when it is asked: the candidate may know of a promotion that it
-        # does not know of yet.
+        # Learners also vote on request: the candidate may know of a promotion that the learner has
+        # not seen yet.
         if message.transfer:
-            # The leader wants just this one.
+            # The leader chose this candidate, so priority does not apply.
             return True
         longer = (message.last_term, message.last_index) > (log.last_term, log.last_index)
         return longer or message.priority >= self._rank
 
     @property
     def _rank(self) -> int:
-        """What this robot asks of a candidate whose log equals its own."""
+        """Minimum priority required of a candidate whose log equals this robot's."""
         rank = self._config.priority
         if not rank or not self._may_campaign:
-            # Who cannot lead has no reason to wait for better than what there is.
+            # A robot that cannot lead has no reason to wait for a better candidate.
             return 0
         if self._leader:
             return rank
@@ -258,7 +260,7 @@ class Election(Core):
 
     def _on_vote_reply(self, message: VoteReply) -> None:
         term = message.term
-        # A voter that has seen no term yet can refuse for its rank, or for the log that it lost.
+        # A voter still in term 0 can refuse because of its priority or a lost log.
         first = term == 0 and not message.granted
         if not self._is_peer(message.voter) or not (first or self._is_term(term)):
             return

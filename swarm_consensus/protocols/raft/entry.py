@@ -1,7 +1,7 @@
 """
-What the log is made of, and what a robot must find again after a reboot.
+Log entries and the persistent state that a robot restores after a reboot.
 
-Plain values: they go on the wire and to the disk, so their fields are of simple types only.
+These values are sent and stored, so their fields have simple types only.
 """
 
 from __future__ import annotations
@@ -12,24 +12,23 @@ from swarm_consensus.protocols.values import value
 
 
 class EntryKind(IntEnum):
-    """What an entry is for."""
+    """Type of a log entry."""
 
-    NOOP = 0  # opens a leader's term; the state machine skips it
-    COMMAND = 1  # data of a proposal, opaque here
-    CONFIG = 2  # a change of membership
+    NOOP = 0  # first entry of a leader's term; the state machine skips it
+    COMMAND = 1  # payload of a proposal, opaque to Raft
+    CONFIG = 2  # a membership change
 
 
 @value
 class Entry:
     """
-    One place in the log.
+    A log entry.
 
-    :param index: place, from 1, without gaps.
-    :param term: term of the leader that appended it; never falls along a log.
-    :param kind: what it is for.
-    :param data: the command, opaque to Raft. A proposal that was forwarded twice stands in the
-        log twice: the state machine applies it once, by the origin and request id that the
-        proposer put inside.
+    :param index: position in the log, contiguous from 1.
+    :param term: term of the leader that appended it; never decreases along a log.
+    :param kind: type of the entry.
+    :param data: the command, opaque to Raft. A proposal forwarded twice may appear twice; the state
+        machine deduplicates it by the origin and request ID in the data.
     """
 
     index: int
@@ -41,18 +40,17 @@ class Entry:
 @value
 class HardState:
     """
-    What must be durable before anybody is told of it.
+    State that must be durable before it is revealed to peers.
 
     :param term: latest term seen.
-    :param vote: robot that got this robot's vote in that term; '' for none.
-    :param lost: '' for a robot that has kept what it promised. Else a token that is unique to the
-        loss (`robot:incarnation` of the boot that found it): the log that this robot had is gone,
-        and with it its promises, so it neither votes nor campaigns, and what it acknowledges
-        does not count. Its answers carry the token. The leader that hears it makes the robot a
-        learner by a change of membership that names the token in `Membership.readmitted`, and
-        which is committed without it. Once the robot knows *that* change to be committed, it is a
-        learner like any other and the token is ''. Any other membership in which it is no voter
-        does not do: it may be an old one, from before it was made a voter.
+    :param vote: robot that this robot voted for in that term; '' if there is none.
+    :param lost: '' normally; after a log loss, a unique token (`robot:incarnation` of the boot that
+        detected it). The robot's promises are lost with its log, so it neither votes nor campaigns,
+        and its acknowledgements do not count. Its responses carry the token. The leader then
+        demotes it to learner with a membership change that lists the token in
+        `Membership.readmitted` and commits without it. Once the robot knows that *this* change is
+        committed, it is an ordinary learner and clears the token. Any other membership in which it
+        is not a voter is insufficient, because it may predate its promotion.
     """
 
     term: int = 0
@@ -63,15 +61,15 @@ class HardState:
 @value
 class Membership:
     """
-    Who holds the log.
+    The robots that replicate the log.
 
     :param voters: robots that count for elections and commits (the incoming half while joint).
-    :param learners: robots that hold the log and do not count.
-    :param outgoing: voters of the configuration being left; empty unless joint. While joint,
-        elections and commits need a majority of `voters` and one of `outgoing`.
+    :param learners: robots that replicate the log but do not vote.
+    :param outgoing: voters of the old configuration; empty unless joint. While joint, elections and
+        commits need a majority of both `voters` and `outgoing`.
     :param learners_next: outgoing voters that become learners when the joint phase ends.
-    :param readmitted: tokens of the losses (HardState.lost) that are dealt with; carried along from
-        change to change, so that snapshots have them, until the robot is made a voter again.
+    :param readmitted: tokens of handled log losses (HardState.lost). Each is carried through later
+        changes, so that snapshots include it, until its robot is a voter again.
     """
 
     voters: tuple[str, ...]
@@ -82,23 +80,23 @@ class Membership:
 
     @property
     def joint(self) -> bool:
-        """Whether two configurations hold at once."""
+        """Whether this is a joint configuration."""
         return bool(self.outgoing)
 
     @property
     def robots(self) -> tuple[str, ...]:
-        """Every robot that holds the log, each once, voters first."""
+        """All members without duplicates, voters first."""
         return tuple(dict.fromkeys(self.voters + self.outgoing + self.learners))
 
 
 @value
 class SnapshotMark:
     """
-    Where a snapshot stands: it replaces the log up to and including `index`.
+    Position of a snapshot, which replaces the log up to and including `index`.
 
-    :param index: last entry that it covers.
+    :param index: last entry that the snapshot covers.
     :param term: term of that entry.
-    :param membership: membership in force at that entry.
+    :param membership: membership in effect at that entry.
     """
 
     index: int
@@ -109,9 +107,9 @@ class SnapshotMark:
 @value
 class Snapshot:
     """
-    The state after an entry, in place of the log up to it.
+    The state after an entry, replacing the log up to that entry.
 
-    :param mark: where it stands.
+    :param mark: position of the snapshot.
     :param data: the state, opaque to Raft; equal states give equal bytes.
     """
 
@@ -122,16 +120,16 @@ class Snapshot:
 @value
 class Restored:
     """
-    What storage gave back at start; the default is a robot that never ran.
+    State loaded from storage at startup; the default represents a new robot.
 
     :param hard_state: last durable term and vote.
     :param entries: durable log after the snapshot, without gaps.
-    :param snapshot: the snapshot under the log, if any. One with index and term 0 says only which
-        membership a robot that never ran begins with.
-    :param applied: last entry that a durable state machine holds; entries up to it are not
-        handed out again. 0 where the state machine is rebuilt from snapshot and log.
-    :param committed: an entry up to which all was known to be committed. They are handed out once a
-        leader tells so again, and nobody can overwrite them before.
+    :param snapshot: the snapshot that precedes the log, if any. With index and term 0, it only
+        provides a new robot's initial membership.
+    :param applied: last entry applied to a durable state machine; entries up to it are not
+        delivered again. 0 if the state machine is rebuilt from the snapshot and log.
+    :param committed: index known to be committed. Entries up to it are delivered once a leader
+        confirms them, and cannot be overwritten meanwhile.
     """
 
     hard_state: HardState = HardState()

@@ -1,7 +1,7 @@
 """
-Third floor: a follower takes over the log of its leader, and answers (thesis 3.5).
+Follower layer: replicates the leader's log and responds (thesis 3.5).
 
-What comes is merged at once, and answered once for all that came, behind the disk.
+Incoming entries are merged immediately and acknowledged in one response once they are durable.
 """
 
 from __future__ import annotations
@@ -31,15 +31,15 @@ _CONFIG = EntryKind.CONFIG
 
 class Following(Election):
     """
-    The log on its way, as a follower sees it.
+    Follower side of log replication.
 
-    :ivar _matched: the log is known to be equal to the leader's up to here.
-    :ivar _leader_commit: commit index that the leader of the term told.
+    :ivar _matched: index up to which the log is known to match the leader's.
+    :ivar _leader_commit: commit index reported by the current leader.
     :ivar _ack: an acknowledgement of `_matched` is due.
-    :ivar _pong: heartbeat round to be answered; 0 for none.
-    :ivar _direct: learners are served as learners.py describes.
+    :ivar _pong: heartbeat round to answer; 0 if there is none.
+    :ivar _direct: whether learners are served as described in learners.py.
     :ivar _unacked: appends since the last acknowledgement.
-    :ivar _gap_at: a learner should have this entry; if it does not, it tells the leader.
+    :ivar _gap_at: index that a learner should have; it reports a gap to the leader otherwise.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -64,7 +64,7 @@ class Following(Election):
         super()._on_new_term()
 
     def _flush_follower(self) -> None:
-        """Answer the leader, once for all that came."""
+        """Send the leader one response for everything received."""
         if self._ack:
             self._ack = False
             self._unacked = 0
@@ -90,9 +90,9 @@ class Following(Election):
 
     def _follow(self, term: int, leader: str, index: int) -> bool:
         """
-        Take note of a leader that spoke; returns whether it is the one to listen to.
+        Record contact from a leader; return whether to accept its message.
 
-        :param index: what to name in the answer to a leader whose term is over.
+        :param index: index to put in the reply to a stale leader.
         """
         if term == self._term and leader == self._leader and leader != self._robot:
             self._timer = self._now
@@ -100,7 +100,7 @@ class Following(Election):
         if not self._is_peer(leader) or not self._is_term(term):
             return False
         if term < self._term:
-            # It may be a robot that is alone with an old term: our answer frees it.
+            # The sender may be isolated in an old term; our reply makes it step down.
             self._drop(Drop.STALE)
             reply = AppendReply(self._term, self._robot, True, index)
             self._send_after.append(Send((leader,), reply))
@@ -144,13 +144,13 @@ class Following(Election):
             if not self._agrees(message.leader, message.term, at, there):
                 return
         elif self._shunned:
-            # It looks for the match anew, from the end of its log: its next append will tell.
+            # The leader is probing again from the end of its log; check its next append.
             self._meet_again(message.leader)
         if not self._follow(message.term, message.leader, prev):
             return
         self._dirty = True
         if prev < log.commit:
-            # What is committed is equal at the leader; look only at what lies behind.
+            # Committed entries match the leader's, so check only later ones.
             entries = entries[log.commit - prev :]
             index = max(index, log.commit)
         elif log.term(prev) != message.prev_term:
@@ -172,7 +172,7 @@ class Following(Election):
         self._follow_commit()
 
     def _merge_memberships(self, first: int, memberships: dict[int, Membership]) -> None:
-        """Put in force what the entries from `first` on set, and no more what they cut off."""
+        """Apply the memberships set from index `first` on, and drop the truncated ones."""
         if not first:
             return
         self._memberships.truncate(first)
@@ -182,16 +182,16 @@ class Following(Election):
         self._take_membership()
 
     def _reject(self, prev: int, prev_term: int) -> None:
-        """Say that the log has no such entry, and the last place that could match."""
+        """Reject an append, with a hint of the last index that could match."""
         log = self._log
-        # What is committed does match.
+        # Committed entries always match.
         hint = max(log.last_index_of_term(min(prev, log.last_index), prev_term), log.commit)
         hint_term = max(log.term(hint), 0)
         reply = AppendReply(self._term, self._robot, True, prev, hint, hint_term, lost=self._lost)
         self._send_after.append(Send((self._leader,), reply))
 
     def _follow_commit(self) -> None:
-        """Commit what the leader has committed and this log is known to share."""
+        """Advance the commit index to the leader's, as far as the logs are known to match."""
         commit = self._log.commit
         if self._leader_commit > commit and self._matched > commit:
             self._commit_to(min(self._leader_commit, self._matched))

@@ -1,9 +1,9 @@
 """
-When a leader sends to its learners, where each copy of a message costs a packet.
+Send schedule for learners, used when each recipient of a message costs a packet.
 
-Learners get committed entries only, so one message both replicates and commits. The first batch
-after a pause leaves at once, and the following ones at a limited rate. Learners get half the
-heartbeats of a voter, and are asked to answer every other one. Apart from that they report gaps.
+Learners receive only committed entries, so one message both replicates and commits. The first batch
+after an idle period is sent immediately, and later ones are rate-limited. Learners receive half as
+many heartbeats as voters and answer every second one. They also report gaps.
 """
 
 from __future__ import annotations
@@ -13,20 +13,20 @@ from collections.abc import Container, Iterable
 from swarm_consensus.protocols.raft.config import RaftConfig
 from swarm_consensus.protocols.raft.progress import Flow, Progress
 
-# Appends to learners in one tick, on average.
+# Average number of appends to learners per tick.
 APPENDS_PER_TICK = 20
-# A learner acknowledges at least each so many appends, which keeps the leader's window open.
+# A learner acknowledges after at most this many appends, to keep the leader's window open.
 ACK_APPENDS = 8
-# A learner answers less often than a voter, so it may be silent this many times as long.
+# Timeout multiplier for learners, which respond less often than voters.
 PATIENCE = 3
 
 
 class Learners:
     """
-    The schedule of one leader.
+    A leader's send schedule for its learners.
 
-    :ivar names: the followers that are served this way.
-    :ivar waiting: committed entries wait for the next batch.
+    :ivar names: the followers on this schedule.
+    :ivar waiting: whether committed entries are waiting for the next batch.
     """
 
     def __init__(self, config: RaftConfig) -> None:
@@ -38,7 +38,7 @@ class Learners:
         self._eager_until: dict[str, int] = {}
 
     def hurry(self, robot: str, now: int) -> None:
-        """Send entries to a learner without delay for a while: it waits for a proposal or read."""
+        """Temporarily skip batching for a learner that is waiting on a proposal or read."""
         self._eager_until[robot] = now + self._config.heartbeat_ticks
 
     def release(self, commit: int, now: int) -> None:
@@ -63,10 +63,10 @@ class Learners:
                 continue
             ask = p.flow is not Flow.REPLICATE or now - p.answered_at > election // 2
             urgent = (ask or p.robot in lossy) and now - p.heard < PATIENCE * election
-            # Three heartbeats fit into an election timeout, at least.
+            # Send at least three heartbeats per election timeout.
             period = beat if urgent or election < 6 * beat else 2 * beat
             if (ask and urgent) or now - p.sent_at >= period:
                 p.sent_at = now
-                # A larger index than was sent would look like a gap.
+                # A commit index beyond the sent entries would look like a gap.
                 groups.setdefault((min(commit, p.next - 1), ask), []).append(p.robot)
         return groups

@@ -1,13 +1,12 @@
 """
-The log of one robot: entries in memory, and how far they are committed, handed out and durable.
+One robot's in-memory log, with its committed, delivered and durable indexes.
 
-Holds always: base_index <= snapshot_index <= handed <= commit <= last_index, and persisted <=
-last_index. Entries up to `commit` never change. Indexes count from 1.
+Invariants: base_index <= snapshot_index <= handed <= commit <= last_index, and persisted <=
+last_index. Entries up to `commit` never change. Indexes start at 1.
 
-The base is the place before the first entry in memory. After a reboot, and after another robot's
-snapshot was installed, it is the snapshot's mark, and (0, 0) where there is none. A snapshot of
-this robot's own leaves some entries in front of its mark in memory, so that a follower that is a
-little behind needs no snapshot.
+The base is the position before the first in-memory entry. After a reboot or a snapshot install it
+is the snapshot's mark, or (0, 0) without a snapshot. A local snapshot keeps some entries before its
+mark in memory, so that a slightly lagging follower needs no snapshot.
 """
 
 from __future__ import annotations
@@ -20,13 +19,13 @@ from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, HardState, Restored, Snapshot
 from swarm_consensus.protocols.raft.errors import InvariantError
 
-UNAVAILABLE = -1  # the term of an entry that is not here
+UNAVAILABLE = -1  # term returned for an unavailable entry
 
 _term_of = attrgetter('term')
 
 
 class _Write:
-    """A `Persist` with an `end` that is not durable yet, and how much of it still stands."""
+    """A pending `Persist` with an `end`, and the index up to which it is still valid."""
 
     __slots__ = ('index', 'term', 'valid_to')
 
@@ -38,25 +37,26 @@ class _Write:
 
 class RaftLog:
     """
-    The log.
+    The Raft log.
 
-    :param restored: what storage gave back.
-    :raises InvariantError: it has gaps, or terms that fall or exceed the durable term.
+    :param restored: state loaded from storage.
+    :raises InvariantError: the restored log has gaps, or terms that decrease or exceed the durable
+        term.
 
-    Attributes, to be read by the protocol and changed only here:
+    Attributes, read-only outside this class:
 
-    :ivar base_index: place before the first entry in memory.
-    :ivar snapshot: the latest one; None where there is none.
-    :ivar snapshot_index: its mark's index; 0 where there is none.
+    :ivar base_index: index before the first in-memory entry.
+    :ivar snapshot: latest snapshot; None if there is none.
+    :ivar snapshot_index: index of the latest snapshot; 0 if there is none.
     :ivar last_index: end of the log.
-    :ivar commit: last committed entry known.
+    :ivar commit: last entry known to be committed.
     :ivar sealed: last entry that is known to be committed, now or in an earlier boot.
-    :ivar handed: last entry handed out to be applied.
-    :ivar persisted: last entry that is durable here, and not overwritten since.
+    :ivar handed: last entry delivered to be applied.
+    :ivar persisted: last entry that is locally durable and has not been overwritten.
     """
 
     def __init__(self, restored: Restored) -> None:
-        # One that stands before the first entry holds the first membership, and no state.
+        # A snapshot at index 0 holds only the initial membership, not state.
         begun = restored.snapshot is not None and restored.snapshot.mark.index > 0
         self.snapshot = restored.snapshot if begun else None
         mark = None if restored.snapshot is None else restored.snapshot.mark
@@ -109,33 +109,33 @@ class RaftLog:
         return self._entries[-1].term if self._entries else self._base_term
 
     def term(self, index: int) -> int:
-        """Return the term of an entry, or UNAVAILABLE where it is not here (yet, or any more)."""
+        """Return an entry's term, or UNAVAILABLE if the entry is not in memory."""
         place = index - self.base_index
         if 0 < place <= len(self._entries):
             return self._entries[place - 1].term
         return self._base_term if place == 0 else UNAVAILABLE
 
     def entry(self, index: int) -> Entry | None:
-        """Return an entry, or None where it is not here."""
+        """Return an entry, or None if it is not in memory."""
         place = index - self.base_index
         return self._entries[place - 1] if 0 < place <= len(self._entries) else None
 
     def slice(self, first: int, last: int) -> list[Entry]:
-        """Return entries first..last, both included; they must be here."""
+        """Return the entries first..last inclusive; they must be in memory."""
         offset = self.base_index
         return self._entries[first - 1 - offset : last - offset]
 
     def up_to_date(self, index: int, term: int) -> bool:
-        """Return whether a log that ends at (index, term) is no older than this (thesis 3.6.1)."""
+        """Return whether a log ending at (index, term) is as up to date as this (thesis 3.6.1)."""
         last_term = self.last_term
         return term > last_term or (term == last_term and index >= self.last_index)
 
     def contradicts(self, index: int, term: int) -> bool:
         """
-        Return whether a log with an entry of this term there lacks what is committed here.
+        Return whether an entry (index, term) conflicts with the committed entries.
 
-        Logs with an entry in common have all before it in common, so one place tells of all below
-        it. Terms never fall along a log, which tells of places that this one does not hold.
+        Logs that share an entry share all earlier ones, so one index covers the whole prefix. Terms
+        never decrease, which allows checking indexes outside this log.
         """
         if index > self.sealed:
             return 0 <= term < self.term(self.sealed)
@@ -144,31 +144,30 @@ class RaftLog:
 
     def last_index_of_term(self, index: int, term: int) -> int:
         """
-        Return the last place up to `index` whose term is at most `term`.
+        Return the last index up to `index` whose term is at most `term`.
 
-        Terms never fall along a log, so no place after it, up to `index`, can match an entry of
-        a log that is at `term` there: whole terms are skipped at once (thesis 3.5). Not below
-        the base.
+        Terms never decrease, so no later entry up to `index` can match a log that has `term` there.
+        This skips whole terms (thesis 3.5). The result is never below the base.
         """
         high = max(0, min(index, self.last_index) - self.base_index)
         return self.base_index + bisect_right(self._entries, term, 0, high, key=_term_of)
 
-    # -- growing ----------------------------------------------------------------------------
+    # -- appending ---------------------------------------------------------------------------------
 
     def append(self, entry: Entry) -> None:
-        """Append one entry at the end (the leader's own)."""
+        """Append one of the leader's own entries."""
         self._entries.append(entry)
         self.last_index = entry.index
 
     def merge(self, entries: tuple[Entry, ...]) -> int:
         """
-        Take in entries of a leader that follow a matching one; behind the commit index only.
+        Merge a leader's entries that follow a matching entry, above the commit index only.
 
-        Entries that are here already stay, and so does what follows them: only a real conflict
-        cuts the log (thesis 3.5, append that is late or repeated).
+        Existing entries and their successors are kept. Only a real conflict truncates the log,
+        since an append may be late or duplicated (thesis 3.5).
 
-        :param entries: without gaps, the first at most one behind the end; not empty.
-        :returns: the first place that holds another entry than before; 0 where nothing was new.
+        :param entries: non-empty and contiguous, starting at most one past the end.
+        :returns: the first index that changed, or 0 if nothing was new.
         :raises InvariantError: a conflict at or below the commit index.
         """
         first = entries[0].index
@@ -185,11 +184,11 @@ class RaftLog:
         return first
 
     def _agreeing(self, entries: tuple[Entry, ...]) -> int:
-        """Return how many of the entries are here already."""
+        """Return how many of the entries are already in the log."""
         first = entries[0].index
         overlap = min(self.last_index - first + 1, len(entries))
         if self.term(first + overlap - 1) == entries[overlap - 1].term:
-            # Two logs with an entry in common have all before it in common.
+            # Two logs that share an entry share all earlier entries.
             return overlap
         for count, entry in enumerate(entries):
             if self.term(entry.index) != entry.term:
@@ -197,7 +196,7 @@ class RaftLog:
         return len(entries)
 
     def _truncate(self, first: int) -> None:
-        """Cut off the log from `first` on."""
+        """Truncate the log from index `first` on."""
         if first <= self.sealed:
             raise InvariantError(
                 'a committed entry would be overwritten', first=first, commit=self.sealed
@@ -208,7 +207,7 @@ class RaftLog:
         self._stands_to(first - 1)
 
     def _stands_to(self, index: int) -> None:
-        """Take note that of all that was handed out for the disk, nothing behind `index` counts."""
+        """Invalidate completed and pending writes beyond `index`."""
         self.persisted = min(self.persisted, index)
         for write in self._writes:
             write.valid_to = min(write.valid_to, index)
@@ -217,11 +216,11 @@ class RaftLog:
 
     def compact(self, snapshot: Snapshot, first: int) -> None:
         """
-        Let a snapshot of this robot's own state stand in place of the log up to its mark.
+        Replace the log up to the mark with a snapshot of the local state.
 
-        :param first: entries from here on stay in memory, if they are still there.
-        :raises InvariantError: the mark is not the log's, is not behind the snapshot that there
-            is, or was not handed out to be applied.
+        :param first: first entry to keep in memory, if it is still present.
+        :raises InvariantError: the mark does not match the log, is not after the current snapshot,
+            or has not been delivered.
         """
         mark = snapshot.mark
         fits = self.snapshot_index < mark.index <= self.handed
@@ -241,10 +240,9 @@ class RaftLog:
 
     def install(self, snapshot: Snapshot) -> None:
         """
-        Let a leader's snapshot stand in place of the log: what was here behind `commit` conflicts.
+        Replace the log with a leader's snapshot, discarding conflicts after `commit`.
 
-        Where the log has the mark's entry, of its term, there is nothing to install: it only
-        needs to be committed up to there.
+        If the log contains the mark's index and term, commit up to it instead of installing.
 
         :raises InvariantError: the log has the mark's entry, or is committed beyond it.
         """
@@ -272,10 +270,10 @@ class RaftLog:
 
     def commit_to(self, index: int) -> list[Entry]:
         """
-        Move the commit index forward.
+        Advance the commit index.
 
-        :returns: the entries that are committed by it.
-        :raises InvariantError: it would go back, or beyond the log.
+        :returns: the newly committed entries.
+        :raises InvariantError: the index would not advance, or is beyond the log.
         """
         before = self.commit
         if not before < index <= self.last_index:
@@ -291,13 +289,13 @@ class RaftLog:
         return self._entries[before - self.base_index : index - self.base_index]
 
     def hand_out(self) -> tuple[Entry, ...]:
-        """Return the committed entries that were not handed out before."""
+        """Return the committed entries that have not been delivered yet."""
         handed, base = self.handed, self.base_index
         self.handed = self.commit
         return tuple(self._entries[handed - base : self.commit - base])
 
     def save(self, hard_state: HardState | None) -> Persist | None:
-        """Return what is new and must become durable, or None."""
+        """Return the changes to persist, or None."""
         last = self.last_index
         if self._unsaved > last:
             if self._unsaved_snapshot:
@@ -319,12 +317,12 @@ class RaftLog:
 
     def saved(self, index: int, term: int) -> bool:
         """
-        Take note that a write is durable; writes end in the order in which they were handed out.
+        Record that a write is durable; writes complete in the order they were issued.
 
-        What was overwritten after it had been handed out does not count, even if the very same
-        entry has come back since: its own write is still on the way.
+        Entries overwritten after the write was issued do not count. This applies even if the same
+        entry was appended again, because its new write is still pending.
 
-        :returns: whether more of the log is durable now. False also for a write nobody knows.
+        :returns: whether more of the log is now durable; False for an unknown write.
         """
         writes = self._writes
         valid_to = 0

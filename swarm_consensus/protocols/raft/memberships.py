@@ -1,9 +1,8 @@
 """
-Who held the log from where on: the memberships of one log, each by the entry that set it.
+Membership history of a log, indexed by the entry that set each membership.
 
-A membership is in force from the moment its entry is appended (thesis 4.1), so one that is cut
-off with the log falls back to the one before, and a snapshot needs the one in force at its own
-index, which may not be the latest.
+A membership takes effect when its entry is appended (thesis 4.1), so truncating the entry restores
+the previous one. A snapshot needs the membership at its own index, which may not be the latest.
 """
 
 from __future__ import annotations
@@ -19,10 +18,10 @@ _index_of = itemgetter(0)
 
 class Memberships:
     """
-    The memberships along a log; there is always one.
+    The sequence of memberships in a log; never empty.
 
-    :param index: place from which the first one holds: a snapshot's, or 0.
-    :param membership: what holds from there.
+    :param index: index at which the first membership takes effect: a snapshot's index, or 0.
+    :param membership: the first membership.
     """
 
     def __init__(self, index: int, membership: Membership) -> None:
@@ -30,19 +29,19 @@ class Memberships:
 
     @property
     def latest(self) -> Membership:
-        """The one in force at the end of the log."""
+        """The membership in effect at the end of the log."""
         return self._history[-1][1]
 
     @property
     def latest_index(self) -> int:
-        """Entry that set the latest one; a snapshot's index, or 0, where none behind it did."""
+        """Index that set the latest membership; the snapshot's index or 0 if no entry did."""
         return self._history[-1][0]
 
     def append(self, index: int, membership: Membership) -> None:
         """
-        Take in the membership that an entry at the end of the log sets.
+        Add the membership set by an entry at the end of the log.
 
-        :raises InvariantError: it is not behind the latest.
+        :raises InvariantError: the index is not after that of the latest membership.
         """
         if index <= self.latest_index:
             raise InvariantError(
@@ -52,9 +51,9 @@ class Memberships:
 
     def at(self, index: int) -> Membership:
         """
-        Return the membership in force once the entry at `index` is appended.
+        Return the membership in effect once the entry at `index` is appended.
 
-        :raises InvariantError: that far back nothing is known.
+        :raises InvariantError: the index precedes the retained history.
         """
         place = bisect_right(self._history, index, key=_index_of)
         if not place:
@@ -64,15 +63,16 @@ class Memberships:
         return self._history[place - 1][1]
 
     def last_two(self, index: int) -> tuple[Membership, ...]:
-        """Return the latest, and where an entry behind `index` set it also the one before."""
+        """Return the latest membership, and the previous one if it was set after `index`."""
         return tuple(entry[1] for entry in self._history[-2 if self.latest_index > index else -1 :])
 
     def truncate(self, first: int) -> bool:
         """
-        Forget what the entries from `first` on set, since they are cut off.
+        Remove the memberships set by the truncated entries from `first` on.
 
-        :returns: whether another membership is in force now.
-        :raises InvariantError: nothing would be left: a snapshot is never cut off.
+        :returns: whether the current membership changed.
+        :raises InvariantError: this would remove the first membership, which belongs to the
+            snapshot.
         """
         place = bisect_right(self._history, first - 1, key=_index_of)
         if not place:
@@ -84,11 +84,11 @@ class Memberships:
         return changed
 
     def compact(self, to: int) -> None:
-        """Forget what was over at `to`; the membership in force there stays, and all behind."""
+        """Remove the memberships that were already superseded at index `to`."""
         place = bisect_right(self._history, to, key=_index_of)
         if place > 1:
             del self._history[: place - 1]
 
     def reset(self, index: int, membership: Membership) -> None:
-        """Forget all for a snapshot that stands at `index`, with no log behind it."""
+        """Reset the history to a snapshot at `index` with no later entries."""
         self._history = [(index, membership)]

@@ -1,13 +1,12 @@
 """
-What robots say to each other about the log.
+Raft messages exchanged between robots.
 
 Fields are int, str, bool, bytes, tuples of those, Entry or Membership, so that a codec can be
-derived from the type hints. The place of a type in MESSAGE_TYPES gives its number on the wire: new
-types go to the end. A receiver trusts types, and nothing else: every value is checked before it is
-used.
+derived from the type hints. A type's position in MESSAGE_TYPES is its wire number, so new types
+must be appended. Receivers trust only the types and validate every value before use.
 
-Each message names its sender; `sender` reads it under one name, so that the loop can compare it
-with the sender of the frame.
+Each message names its sender. The `sender` property exposes it uniformly, so that the loop can
+compare it with the frame's sender.
 """
 
 from __future__ import annotations
@@ -19,16 +18,17 @@ from swarm_consensus.protocols.values import value
 @value
 class VoteRequest:
     """
-    A candidate asks for a vote; with `pre`, whether a vote would be given (thesis 9.6).
+    Request for a vote or, with `pre`, a pre-vote (thesis 9.6).
 
-    :param term: term of the election; for a pre-vote the term that would follow.
-    :param candidate: who asks.
+    :param term: term of the election; for a pre-vote, the next term.
+    :param candidate: the requesting robot.
     :param last_index: end of the candidate's log.
     :param last_term: term of that entry.
-    :param pre: only asks; changes no state at the voter.
-    :param transfer: the leader itself sent this candidate, so voters answer although they hear
-        a leader (thesis 3.10).
-    :param priority: the candidate's rank; a voter with an equal log and a higher rank refuses.
+    :param pre: whether this is a pre-vote, which changes no state at the voter.
+    :param transfer: whether the leader chose this candidate; voters then respond even while in
+        contact with a leader (thesis 3.10).
+    :param priority: the candidate's priority; a voter with an equal log and a higher priority
+        refuses.
     """
 
     term: int
@@ -41,19 +41,19 @@ class VoteRequest:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.candidate
 
 
 @value
 class VoteReply:
     """
-    A voter's answer.
+    Response to a VoteRequest.
 
-    :param term: the term asked about where granted, else the voter's own.
-    :param voter: who answers.
-    :param granted: yes or no.
-    :param pre: answers a pre-vote.
+    :param term: the requested term if granted, otherwise the voter's term.
+    :param voter: the responding robot.
+    :param granted: whether the vote is granted.
+    :param pre: whether this answers a pre-vote.
     """
 
     term: int
@@ -63,20 +63,20 @@ class VoteReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.voter
 
 
 @value
 class AppendEntries:
     """
-    Entries that follow (prev_index, prev_term), the same message for every follower that needs it.
+    Entries after (prev_index, prev_term), shared by all followers that need them.
 
     :param term: the leader's term.
-    :param leader: who leads.
-    :param prev_index: place before the first entry.
-    :param prev_term: term at that place.
-    :param entries: what follows, without gaps; empty for a probe.
+    :param leader: name of the leader.
+    :param prev_index: index before the first entry.
+    :param prev_term: term at `prev_index`.
+    :param entries: contiguous entries; empty for a probe.
     :param commit: the leader's commit index.
     """
 
@@ -89,23 +89,23 @@ class AppendEntries:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class AppendReply:
     """
-    A follower's answer to an append, or to any leader of an older term.
+    A follower's response to an append or to a stale leader.
 
     :param term: the follower's term.
-    :param follower: who answers.
-    :param rejected: the log has no entry (prev_index, prev_term).
-    :param index: accepted: the log matches the leader's up to here, durably. Rejected: the
-        prev_index that did not match.
-    :param hint_index: rejected: the last place that could match.
-    :param hint_term: rejected: the follower's term at that place.
-    :param lost: HardState.lost of the follower: where it is not '', do not count it.
+    :param follower: the responding robot.
+    :param rejected: whether the log lacks the entry (prev_index, prev_term).
+    :param index: if accepted, the last durable index that matches the leader's log; if rejected,
+        the prev_index that did not match.
+    :param hint_index: if rejected, the last index that could match.
+    :param hint_term: if rejected, the follower's term at `hint_index`.
+    :param lost: the follower's HardState.lost; if set, it does not count toward a quorum.
     """
 
     term: int
@@ -118,20 +118,20 @@ class AppendReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.follower
 
 
 @value
 class Heartbeat:
     """
-    The leader is there and this is committed; the same message for every follower.
+    Leader heartbeat with the commit index, identical for all followers.
 
     :param term: the leader's term.
-    :param leader: who leads.
-    :param commit: the leader's commit index; a follower goes only as far as its log is known to
-        match the leader's.
-    :param round: what the reply must repeat; counts up within a term. 0: no reply wanted.
+    :param leader: name of the leader.
+    :param commit: the leader's commit index; a follower commits only as far as its log is known to
+        match.
+    :param round: round number to echo, increasing within a term; 0 if no reply is needed.
     """
 
     term: int
@@ -141,21 +141,21 @@ class Heartbeat:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class HeartbeatReply:
     """
-    A follower still follows.
+    A follower's response to a heartbeat.
 
     :param term: the follower's term.
-    :param follower: who answers.
+    :param follower: the responding robot.
     :param round: round of the heartbeat that is answered, or a later one.
-    :param match: the log matches the leader's up to here, durably.
-    :param priority: the follower's rank, for the leader to hand over to a higher one.
-    :param lost: HardState.lost of the follower: where it is not '', do not count it.
+    :param match: last durable index that matches the leader's log.
+    :param priority: the follower's priority, so that the leader can hand over to a higher one.
+    :param lost: the follower's HardState.lost; if set, it does not count toward a quorum.
     """
 
     term: int
@@ -167,18 +167,18 @@ class HeartbeatReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.follower
 
 
 @value
 class ProposalForward:
     """
-    Proposals on their way from the robot where they were made to the leader.
+    Proposals forwarded from their origin to the leader.
 
-    :param origin: robot where they were made.
-    :param request_ids: id of each.
-    :param data: command of each, in the same order.
+    :param origin: robot that created the proposals.
+    :param request_ids: IDs of the proposals.
+    :param data: commands of the proposals, in the same order.
     """
 
     origin: str
@@ -187,22 +187,22 @@ class ProposalForward:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.origin
 
 
 @value
 class ProposalReply:
     """
-    Where the leader put forwarded proposals, or why it did not.
+    The leader's response to forwarded proposals: their indexes, or a refusal.
 
-    An accepted proposal is not committed yet: its origin sees that in its own log.
+    An accepted proposal is not yet committed; the origin detects the commit in its own log.
 
-    :param term: term in which they were appended.
-    :param leader: who answers.
-    :param request_ids: the proposals.
-    :param indexes: place in the log of each, in the same order; empty where refused.
-    :param reason: a Refusal; 0 where accepted.
+    :param term: term in which the proposals were appended.
+    :param leader: the responding robot.
+    :param request_ids: IDs of the proposals.
+    :param indexes: their log indexes, in the same order; empty if refused.
+    :param reason: a Refusal; 0 if accepted.
     """
 
     term: int
@@ -213,17 +213,17 @@ class ProposalReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class ReadRequest:
     """
-    A follower asks how far it must have applied before it may answer reads.
+    A follower's request for the index it must apply before serving reads.
 
-    :param origin: who asks.
-    :param number: what the reply repeats; never used twice by one robot, over reboots too.
+    :param origin: the requesting robot.
+    :param number: request number echoed in the reply; unique per robot, even across reboots.
     """
 
     origin: str
@@ -231,18 +231,18 @@ class ReadRequest:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.origin
 
 
 @value
 class ReadReply:
     """
-    The leader was confirmed by a quorum after it had got the request.
+    The read index, sent once a quorum has confirmed the leader after the request.
 
-    :param leader: who answers.
+    :param leader: the responding robot.
     :param number: number of the request.
-    :param index: reads may be answered once this is applied.
+    :param index: reads may be served once this index is applied.
     """
 
     leader: str
@@ -251,17 +251,17 @@ class ReadReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class TimeoutNow:
     """
-    The leader asks a follower whose log is as long as its own to campaign at once (thesis 3.10).
+    The leader's request that a caught-up follower campaign immediately (thesis 3.10).
 
     :param term: the leader's term.
-    :param leader: who leads, and hands over.
+    :param leader: the leader that is handing over.
     """
 
     term: int
@@ -269,27 +269,27 @@ class TimeoutNow:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class SnapshotChunk:
     """
-    A piece of a snapshot, for a follower that needs entries which the leader has no more.
+    A snapshot chunk, for a follower that needs entries the leader has compacted.
 
-    Equal states give equal bytes, so a follower goes on with the pieces of another leader where
-    index and digest are the same.
+    Equal states give equal bytes, so a follower can resume with another leader's chunks if the
+    index and digest match.
 
     :param term: the leader's term.
-    :param leader: who leads.
+    :param leader: name of the leader.
     :param index: last entry that the snapshot covers.
     :param index_term: term of that entry.
-    :param membership: membership in force at that entry.
-    :param size: bytes of the whole snapshot.
-    :param digest: BLAKE2b of all of them, 16 bytes.
-    :param offset: place of `data` among them.
-    :param data: the piece; empty only where `size` is 0.
+    :param membership: membership in effect at that entry.
+    :param size: size of the whole snapshot in bytes.
+    :param digest: 16-byte BLAKE2b digest of the whole snapshot.
+    :param offset: byte offset of `data` in the snapshot.
+    :param data: the chunk; empty only if `size` is 0.
     """
 
     term: int
@@ -304,20 +304,20 @@ class SnapshotChunk:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
 @value
 class SnapshotReply:
     """
-    How much of a snapshot a follower has. That it is installed an AppendReply says.
+    A follower's snapshot progress. An AppendReply reports the installation.
 
     :param term: the follower's term.
-    :param follower: who answers.
-    :param index: the snapshot's.
-    :param digest: the snapshot's.
-    :param received: bytes from its beginning without gaps; the leader goes on from there.
+    :param follower: the responding robot.
+    :param index: index of the snapshot.
+    :param digest: digest of the snapshot.
+    :param received: number of contiguous bytes received; the leader continues from there.
     """
 
     term: int
@@ -328,20 +328,21 @@ class SnapshotReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.follower
 
 
 @value
 class ChangeRequest:
     """
-    A change of membership on its way from the robot where it was asked for to the leader.
+    A membership change forwarded from its origin to the leader.
 
-    :param term: only its leader takes it in: one that comes late must not undo what came between.
-    :param origin: where it was asked for.
-    :param request_id: what the reply repeats.
-    :param voters: robots that are to vote.
-    :param learners: robots that are to hold the log and not vote.
+    :param term: only this term's leader accepts the request, so a late one cannot undo newer
+        changes.
+    :param origin: robot at which the change was requested.
+    :param request_id: ID echoed in the reply.
+    :param voters: the requested voters.
+    :param learners: the requested learners.
     """
 
     term: int
@@ -352,20 +353,20 @@ class ChangeRequest:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.origin
 
 
 @value
 class ChangeReply:
     """
-    How a change of membership ended, or why it was not begun.
+    Outcome of a membership change, or the reason it was not started.
 
     :param term: term of the request.
-    :param leader: who answers.
-    :param request_id: the change.
+    :param leader: the responding robot.
+    :param request_id: ID of the change request.
     :param end: a ChangeEnd.
-    :param reason: for people; '' where it is done.
+    :param reason: human-readable reason; '' on success.
     """
 
     term: int
@@ -376,7 +377,7 @@ class ChangeReply:
 
     @property
     def sender(self) -> str:
-        """Robot that sent this."""
+        """Name of the sender."""
         return self.leader
 
 
@@ -398,7 +399,7 @@ Message = (
     | ChangeReply
 )
 
-# Numbers on the wire follow from the place here: append only.
+# Append only: the position of a type is its wire number.
 MESSAGE_TYPES: tuple[type[Message], ...] = (
     VoteRequest,
     VoteReply,
@@ -417,10 +418,10 @@ MESSAGE_TYPES: tuple[type[Message], ...] = (
     ChangeReply,
 )
 
-# What must go out first where the radio cannot carry everything: losing it costs an election.
+# Messages sent first when the radio is congested, because losing them causes an election.
 ELECTION_TYPES: frozenset[type[Message]] = frozenset(
     {VoteRequest, VoteReply, Heartbeat, HeartbeatReply, TimeoutNow, ChangeRequest, ChangeReply}
 )
 
-# What goes out last: pieces of state for robots that were away for long.
+# Messages sent last: snapshot transfers to robots that were offline for a long time.
 BULK_TYPES: frozenset[type[Message]] = frozenset({SnapshotChunk, SnapshotReply})

@@ -1,15 +1,15 @@
 """
-Floor of robots whom the log does not know.
+Layer that handles robots outside the log's membership.
 
-A robot that never ran begins with the membership of its configuration. Where the swarm is older
-than that, its log may name other robots: two of three were renamed, or three new ones came. They
-would be a majority of their own membership, found a second log, and overwrite the first one.
+A new robot starts with its configured membership. An existing swarm's log may list other robots,
+for example if two of three were renamed or three new ones joined. The new robots would form a
+majority of their own membership, start a second log and overwrite the first.
 
-So a candidate with an empty log asks every robot that its configuration names, and waits for their
-answers, for founding_ticks at most. Whoever holds a log without that candidate says so, although it
-hears a leader: by the answer that a leader gets which is behind, the only one that names a place in
-a log. Releases before this one drop it. From then on the robot founds nothing and votes for nobody
-who would, until a leader sends it the log. Robots without a log that cannot vote ask a few others.
+A candidate with an empty log therefore queries all configured robots and waits up to founding_ticks
+for their responses. A robot whose log excludes the candidate responds even while it has a leader.
+It uses an append rejection, the only response that carries a log position; older releases drop it.
+The candidate then neither starts a log nor votes for a robot that would, until a leader sends it
+the log. Non-voters without a log query a few peers.
 """
 
 from __future__ import annotations
@@ -23,23 +23,23 @@ from swarm_consensus.protocols.raft.messages import AppendReply, VoteRequest
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.raft.voter_manager import VoterManager
 
-# Robots that one asks each time which cannot vote: most of a large swarm.
+# Number of peers that a non-voter queries per attempt; most of a large swarm are non-voters.
 ASKED_MAX = 3
-# Election timeouts of silence after which another robot is named as the one that holds the log.
+# Election timeouts of silence before another robot is reported as the log holder.
 HOLDER_TIMEOUTS = 5
 
 
 class Outsiders(VoterManager):
     """
-    Robots without a place in the log.
+    Layer for robots that are not members of the existing log.
 
-    :ivar _holder: robot that said that it holds a log without this one; '' for none. It means
-        nothing once this robot has a log.
-    :ivar _held_at: tick at which it last said so.
-    :ivar _asked_at: tick at which this robot last asked with an empty log.
-    :ivar _founding: enough votes are there, and answers are still waited for.
-    :ivar _waited: they were waited for to the end once; on a bad radio, where elections fail again
-        and again, none would succeed if each began with that.
+    :ivar _holder: robot that reported a log excluding this robot; '' if there is none. Irrelevant
+        once this robot has a log.
+    :ivar _held_at: tick of the holder's last report.
+    :ivar _asked_at: tick at which this robot last sent a query with an empty log.
+    :ivar _founding: whether the pre-vote is won but responses are still awaited.
+    :ivar _waited: whether the wait has expired once. It is not repeated, because on a lossy radio
+        no election would succeed if each started with it.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -54,7 +54,7 @@ class Outsiders(VoterManager):
 
     @property
     def outside(self) -> str:
-        """Return a robot that holds the log while this one has no place in it; '' for none."""
+        """Return a robot that holds a log excluding this robot, or '' if there is none."""
         log = self._log
         if not log.last_index:
             return self._holder
@@ -64,7 +64,7 @@ class Outsiders(VoterManager):
             return ''
         return self._leader or self._membership.voters[0]
 
-    # -- asking -----------------------------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     def _tick_election(self) -> None:
         if self._founding:
@@ -83,7 +83,7 @@ class Outsiders(VoterManager):
     def _campaign(self, pre: bool, transfer: bool = False) -> None:
         super()._campaign(pre, transfer)
         if pre and not self._log.last_index:
-            # The voters were asked.
+            # The voters have already been asked.
             voters = self._membership.voters
             self._ask(tuple(robot for robot in self._others if robot not in voters))
 
@@ -108,7 +108,7 @@ class Outsiders(VoterManager):
                 return
         super()._won()
 
-    # -- answering --------------------------------------------------------------------------------
+    # -- responses ---------------------------------------------------------------------------------
 
     def _on_vote_request(self, message: VoteRequest) -> None:
         log = self._log
@@ -140,7 +140,7 @@ class Outsiders(VoterManager):
             and self._role is not Role.LEADER
             and self._is_peer(message.follower)
         ):
-            # The one that is known, while it answers: people are told its name.
+            # Keep the same holder while it responds, because its name is shown to users.
             if self._now - self._held_at > HOLDER_TIMEOUTS * self._config.election_ticks:
                 self._holder = ''
             self._holder = self._holder or message.follower

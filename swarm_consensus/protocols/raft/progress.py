@@ -1,12 +1,11 @@
 """
-What a leader knows about one follower, and what it may send to it.
+The leader's replication state and flow control for one follower.
 
-A follower starts in PROBE: one append at a time, to find where the logs match. Its first
-acceptance moves it to REPLICATE: appends flow without waiting for answers, up to a window. What a
-rejection or a heartbeat's answer shows to be lost is sent again, and the flow goes on; only where
-the logs may differ is there a PROBE again. One that needs an entry which is no more in the
-leader's log is in SNAPSHOT: it gets no appends until it accepts something, which need not be this
-snapshot.
+A follower starts in PROBE, with one append at a time to find where the logs match. Its first
+acceptance moves it to REPLICATE, where appends are pipelined up to a window. Losses revealed by a
+rejection or heartbeat response are resent; it returns to PROBE only if the logs may differ. A
+follower that needs a compacted entry is in SNAPSHOT and receives no appends until it accepts
+something, not necessarily this snapshot.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from swarm_consensus.protocols.raft.chunks import Outgoing, Source
 
 
 class Flow(Enum):
-    """How appends go to a follower."""
+    """Replication mode of a follower."""
 
     PROBE = 'probe'
     REPLICATE = 'replicate'
@@ -27,31 +26,32 @@ class Flow(Enum):
 
 class Progress:
     """
-    One follower in the eyes of the leader.
+    The leader's view of one follower.
 
-    Holds always: 0 <= match < next; match never falls within a term, unless the log is lost.
+    Invariants: 0 <= match < next; match never decreases within a term unless the log is lost.
 
-    :ivar match: the follower's log is durable and equal to ours up to here.
-    :ivar next: first entry to send next.
-    :ivar flow: how appends go.
-    :ivar probing: PROBE only: an append is under way, wait for the answer.
-    :ivar inflight: REPLICATE only: last index of each append under way.
-    :ivar outgoing: SNAPSHOT: what it is being sent. It stays behind for a while, in case that what
-        the follower accepted meanwhile does not do.
-    :ivar resent: last index that had been sent when what follows a loss was last sent again.
+    :ivar match: last index that is durable at the follower and matches the leader's log.
+    :ivar next: index of the next entry to send.
+    :ivar flow: replication mode.
+    :ivar probing: in PROBE, whether an append is awaiting its response.
+    :ivar inflight: in REPLICATE, the last index of each append in flight.
+    :ivar outgoing: in SNAPSHOT, the current transfer. It is kept for a while afterward, in case
+        what the follower accepted is insufficient.
+    :ivar resent: highest index sent before the latest retransmission.
     :ivar sent_commit: commit index last sent.
-    :ivar priority: its rank, as it last said.
-    :ivar heard: tick when it was last heard.
+    :ivar priority: the follower's last reported priority.
+    :ivar heard: tick of the follower's last message.
     :ivar sent_at: tick of the last append, or of the last heartbeat to a learner.
     :ivar answered_at: tick when it last answered a heartbeat round.
-    :ivar steady_since: tick since when it is heard without a gap, as far as anybody looked.
-    :ivar lost: HardState.lost as it last said; where it is not '', it counts for nothing.
-    :ivar lost_round: heartbeat round that was the latest when it said so.
+    :ivar steady_since: tick since which the follower has been continuously reachable, as of the
+        last check.
+    :ivar lost: last reported HardState.lost; if set, the follower does not count toward a quorum.
+    :ivar lost_round: latest heartbeat round when the loss was reported.
     :ivar round: last heartbeat round that it answered.
-    :ivar mark_round: round at which the two below were noted; 0: none under way. Its answer, or
-        a later one, shows whether what had been sent by then arrived.
-    :ivar mark_next: `next` when that round went out.
-    :ivar mark_match: `match` when that round went out.
+    :ivar mark_round: round at which `mark_next` and `mark_match` were recorded; 0 if none is
+        pending. A response to it or a later round shows whether earlier appends arrived.
+    :ivar mark_next: value of `next` when `mark_round` was sent.
+    :ivar mark_match: value of `match` when `mark_round` was sent.
     """
 
     __slots__ = (
@@ -98,7 +98,7 @@ class Progress:
         self.mark_match = 0
 
     def accepted(self, index: int) -> None:
-        """Take note that the follower's log is equal to ours, and durable, up to `index`."""
+        """Record that the follower's log is durable and matches ours up to `index`."""
         moved = index > self.match
         if moved:
             self.match = index
@@ -113,55 +113,55 @@ class Progress:
 
     def rejected(self, index: int, next_guess: int, gap: bool) -> bool:
         """
-        Take note that the follower had no match at `index`, the place before an append.
+        Record that the follower rejected an append whose previous index is `index`.
 
-        :param next_guess: where to try next.
-        :param gap: the logs are equal up to there, so that all it lacks is what got lost.
-        :returns: False where it is an old answer, which changes nothing.
+        :param next_guess: next index to try.
+        :param gap: whether the logs match before `next_guess`, so only lost appends are missing.
+        :returns: False for a stale response, which is ignored.
         """
         if index <= self.match:
-            # It had acknowledged this place. A follower that insists has lost its log; to answer
-            # would be to ask the same again, as fast as the network goes.
+            # The follower already acknowledged this index. If it keeps rejecting, it has lost its
+            # log, and retrying would cause a busy loop.
             return False
         if self.flow is Flow.SNAPSHOT or (self.flow is Flow.PROBE and index != self.next - 1):
-            # Probes go one at a time: this one does not answer the last.
+            # Only one probe is in flight, and this is not its response.
             return False
         next_index = max(min(index, next_guess), self.match + 1)
         if self.flow is Flow.PROBE or not gap:
             self.probe(next_index)
         elif index < self.resent:
-            # It answers an append that left before all of this was sent again.
+            # This responds to an append sent before the retransmission.
             return False
         else:
             self._restart(next_index)
         return True
 
     def lost_log(self, token: str, round_: int) -> None:
-        """Take note that the follower has lost its log, and nothing is known of the new one."""
+        """Record that the follower lost its log, and reset its progress."""
         self.lost = token
         self.lost_round = round_
         self.match = 0
         self.probe(self.next)
 
     def probe(self, next_index: int) -> None:
-        """Go back to one append at a time, from `next_index`."""
+        """Switch to one append at a time, starting at `next_index`."""
         self.flow = Flow.PROBE
         self._restart(next_index)
 
     def replicate(self) -> None:
-        """Let appends flow from the first entry that is not known to be there."""
+        """Start pipelining appends from the first unacknowledged entry."""
         self.flow = Flow.REPLICATE
         self._restart(self.match + 1)
 
     def send_snapshot(self, source: Source) -> None:
-        """Send a snapshot in place of entries, from where it was if it was being sent before."""
+        """Send a snapshot instead of entries, resuming an earlier transfer if possible."""
         self.flow = Flow.SNAPSHOT
         if self.outgoing is None or self.outgoing.source is not source:
             self.outgoing = Outgoing(source)
         self._restart(source.index + 1)
 
     def resend(self) -> None:
-        """Send all again that is not known to be there."""
+        """Resend all unacknowledged entries."""
         self._restart(self.match + 1)
 
     def _restart(self, next_index: int) -> None:
@@ -173,7 +173,7 @@ class Progress:
         self.mark_round = 0
 
     def sent(self, last_index: int, commit: int) -> None:
-        """Take note that an append that ends at `last_index` (or is empty) went out."""
+        """Record a sent append that ends at `last_index` or is empty."""
         self.sent_commit = commit
         if self.flow is Flow.PROBE:
             self.probing = True
@@ -182,7 +182,7 @@ class Progress:
             self.inflight.append(last_index)
 
     def mark(self, round_: int) -> None:
-        """Take note of what had been sent when a heartbeat round went out."""
+        """Record the send position at the start of a heartbeat round."""
         if not self.mark_round:
             self.mark_round = round_
             self.mark_next = self.next
@@ -192,10 +192,10 @@ class Progress:
 
     def answered(self, round_: int, match: int) -> bool:
         """
-        Take note of the answer to a heartbeat, after `accepted` was told of its match.
+        Record a heartbeat response; call this after passing its match to `accepted`.
 
-        :param match: what the follower holds of our log since it follows us in this boot.
-        :returns: whether there is something to send again.
+        :param match: last matching index that the follower has confirmed since it booted.
+        :returns: whether anything must be resent.
         """
         if round_ > self.round:
             self.round = round_
@@ -210,7 +210,7 @@ class Progress:
             self.probing = False
             return again
         if restarted:
-            # It was rebooted and does not know that its log matches, so it cannot commit.
+            # The follower rebooted and cannot commit until a probe confirms that its log matches.
             self.probe(self.match + 1)
             return True
         if self.match < expected:

@@ -1,13 +1,13 @@
 """
-Floor of what others have promised: what their disks must hold, by what they have said to this one.
+Layer that tracks what peers' disks must contain, based on their messages.
 
-A robot says nothing before its disk has it, so a vote, an acknowledgement and a campaign each tell
-how far the disk was. A robot that boots is told (runtime/past.py), and finds out by it that its
-disk was put back to an older copy.
+A robot persists state before reporting it, so each vote, acknowledgement and campaign reveals how
+far its disk had advanced. A booting robot receives this information (runtime/past.py) and uses it
+to detect that its disk was restored from an older copy.
 
-Within a term a robot votes once and its log grows along that of the leader; later terms come later.
-So (term, index) orders all states that one disk goes through. What is said here is exact, as far as
-this robot heard it; nothing of it is durable.
+Within a term, a robot votes once and its log follows the leader's, and terms only increase. So
+(term, index) orders all states of one disk. The information is exact as far as this robot received
+it, and is not persisted.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from swarm_consensus.protocols.values import value
 @value
 class Promise:
     """
-    What the disk of a robot holds.
+    State that a robot's disk must contain.
 
-    :param term: a term that it was in.
-    :param vote: who got its vote in it; '' where that was not heard.
-    :param index: an entry that it had in that term; 0: none is known.
-    :param index_term: term of that entry; 0 where that is not known any more.
+    :param term: a term that the robot reached.
+    :param vote: its vote in that term; '' if unknown.
+    :param index: index of an entry that it had in that term; 0 if unknown.
+    :param index_term: term of that entry; 0 if no longer known.
     """
 
     term: int = 0
@@ -40,7 +40,7 @@ class Promise:
 
 
 def is_kept(promise: Promise, restored: Restored) -> bool:
-    """Return whether a disk gave back what was promised on its strength."""
+    """Return whether the restored state contains everything that was promised."""
     hard_state, snapshot = restored.hard_state, restored.snapshot
     if hard_state.term != promise.term:
         return hard_state.term > promise.term
@@ -54,7 +54,7 @@ def is_kept(promise: Promise, restored: Restored) -> bool:
 
 
 def _joined(old: Promise, new: Promise) -> Promise:
-    """Return what two promises of one robot come to."""
+    """Merge two promises of the same robot."""
     if old.term != new.term:
         return max(old, new, key=lambda each: each.term)
     longer = max(old, new, key=lambda each: each.index)
@@ -63,12 +63,12 @@ def _joined(old: Promise, new: Promise) -> Promise:
 
 class Promises(Changes):
     """
-    What others have promised.
+    Layer that tracks the promises of peers.
 
-    :ivar _promises: by robot, what it promised in earlier terms or by its vote.
+    :ivar _promises: each robot's promises from earlier terms or from its vote.
     :ivar _led: the last term that this robot led.
-    :ivar _followed: the last leader that it followed, and the term.
-    :ivar _dealt_with: tokens of losses (HardState.lost): what those robots had promised is void.
+    :ivar _followed: the last leader that this robot followed, and its term.
+    :ivar _dealt_with: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -80,21 +80,22 @@ class Promises(Changes):
 
     @property
     def forgetful(self) -> tuple[str, ...]:
-        """At the leader: robots that lost their logs and are not let in again yet."""
+        """At the leader, the robots that lost their logs and are not yet readmitted."""
         return tuple(p.robot for p in self._followers if p.lost)
 
     def promise_of(self, robot: str) -> Promise:
-        """Return what the disk of another robot must hold, as far as it is known here."""
+        """Return the state that another robot's disk is known to need."""
         return _joined(self._promises.get(robot, Promise()), self._present(robot))
 
     def _present(self, robot: str) -> Promise:
-        """Return what a robot has promised in the term that this one leads or follows."""
+        """Return a robot's promise in the term that this robot leads or follows."""
         p = self._progress.get(robot)
         if p is not None:
             return self._at(self._led, '', 0 if p.lost else p.match)
         leader, term = self._followed
         if robot == leader and robot != self._robot:
-            # A leader tells of no commit before its own disk has it (runtime/raft_driver.py).
+            # A leader reports a commit only once it is durable on its disk
+            # (runtime/raft_driver.py).
             return self._at(term, leader, min(self._leader_commit, self._matched))
         return Promise()
 
@@ -106,7 +107,7 @@ class Promises(Changes):
     def _note(self, robot: str, promise: Promise) -> None:
         self._promises[robot] = _joined(self._promises.get(robot, Promise()), promise)
 
-    # -- what is heard ------------------------------------------------------------------------
+    # -- incoming messages -------------------------------------------------------------------------
 
     def _on_vote_request(self, message: VoteRequest) -> None:
         super()._on_vote_request(message)

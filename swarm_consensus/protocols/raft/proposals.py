@@ -1,15 +1,15 @@
 """
-Seventh floor: proposals, from the robot where they are made to the log, and their end.
+Proposal layer: tracks proposals from their origin into the log until they finish.
 
-The leader appends; any other robot forwards to the leader, which answers with the place in the
-log that it gave. The origin watches its own log: a proposal is committed when its entry is
-committed at that place, and is forwarded again when another entry is, or when a new leader's
-first commit shows that its place is gone. So every proposal ends by what the origin itself sees,
-or at its deadline.
+The leader appends proposals. Other robots forward them to the leader, which responds with the
+assigned index. The origin watches its own log: a proposal is committed when its entry commits at
+that index. It is forwarded again if another entry commits there, or if a new leader's first commit
+shows that the index was lost. Every proposal therefore finishes by local observation or at its
+deadline.
 
-What is forwarded again may stand in the log twice, if the first one had arrived after all. The
-leader recognises repetitions as long as it leads and remembers; over changes of leader it is the
-state machine that applies a request once, by the origin and request id inside the data.
+A retried proposal may appear in the log twice if the first attempt did arrive. The leader detects
+duplicates while it leads and has them cached. Across leader changes, the state machine deduplicates
+by the origin and request ID in the data.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ _COMMITTED = Outcome.COMMITTED
 
 class _Proposal:
     """
-    A proposal of this robot that has not ended.
+    A pending local proposal.
 
-    :ivar deadline: tick at which it ends.
-    :ivar index: its place in the log, given by the leader of `term`; 0: none known.
-    :ivar tries: how often it went to a leader's log, or on its way there.
+    :ivar deadline: tick at which it expires.
+    :ivar index: log index assigned by the leader of `term`; 0 if unknown.
+    :ivar tries: number of times it was appended or forwarded.
     :ivar sent_at: tick when it was last forwarded.
     """
 
@@ -56,17 +56,17 @@ class _Proposal:
 
 class Proposals(Reads):
     """
-    Proposals on their way. A proposal of this robot is in one of `_held`, `_forwarded`, `_placed`.
+    Layer for proposals. Each local one is in `_held`, `_forwarded` or `_placed`.
 
-    :ivar _proposals: proposals of this robot that have not ended, by request id.
-    :ivar _proposal_bytes: size of their data.
-    :ivar _proposal_due: the same by their deadlines.
-    :ivar _held: wait for a leader, in the order in which they were made.
-    :ivar _forwarded: went to the leader, which has not answered; longest ago first.
-    :ivar _placed: have a place in the log, by index.
-    :ivar _displaced: some of `_placed` have a place of an older term, which may be gone.
-    :ivar _uncommitted: leader: size of the entries behind the commit index.
-    :ivar _remembered: leader: (index, term) that forwarded proposals got, by (origin, id).
+    :ivar _proposals: pending local proposals, by request ID.
+    :ivar _proposal_bytes: total payload size of the pending proposals.
+    :ivar _proposal_due: pending proposals, by deadline.
+    :ivar _held: proposals waiting for a leader, in creation order.
+    :ivar _forwarded: forwarded proposals awaiting the leader's response, oldest first.
+    :ivar _placed: proposals with an assigned log index, by index.
+    :ivar _displaced: whether `_placed` has indexes from an older term, which may be lost.
+    :ivar _uncommitted: at the leader, the size of the entries after the commit index.
+    :ivar _remembered: at the leader, the (index, term) of forwarded proposals, by (origin, ID).
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -93,7 +93,7 @@ class Proposals(Reads):
         super()._on_new_term()
 
     def _on_leader_known(self) -> None:
-        # Whether the last leader took them in is not known: ask the new one.
+        # The previous leader may not have accepted these proposals, so retry with the new one.
         self._held.extend(self._forwarded.values())
         self._forwarded.clear()
         super()._on_leader_known()
@@ -104,15 +104,15 @@ class Proposals(Reads):
         behind = log.slice(log.commit + 1, log.last_index)
         self._uncommitted = sum(len(entry.data) + ENTRY_OVERHEAD_BYTES for entry in behind)
 
-    # -- from this robot ------------------------------------------------------------------------
+    # -- local proposals ---------------------------------------------------------------------------
 
     @property
     def under_way(self) -> KeysView[str]:
-        """Request ids of this robot's proposals that have not ended, as they are at any time."""
+        """Live view of the request IDs of this robot's pending proposals."""
         return self._proposals.keys()
 
     def _propose(self, request_id: str, data: bytes, deadline: int) -> None:
-        """Begin a proposal."""
+        """Start a proposal."""
         if request_id in self._proposals:
             return
         self._dirty = True
@@ -139,7 +139,7 @@ class Proposals(Reads):
         self._results.append(ProposalResult(request_id, Outcome.REFUSED, reason=reason))
 
     def _place_own(self, proposal: _Proposal) -> None:
-        """Append a proposal of this leader."""
+        """Append one of the leader's own proposals."""
         proposal.tries += 1
         index = self._append_own(_COMMAND, proposal.data)
         self._uncommitted += len(proposal.data) + ENTRY_OVERHEAD_BYTES
@@ -154,7 +154,7 @@ class Proposals(Reads):
         return self._proposals.get(proposal.request_id) is proposal
 
     def _end(self, proposal: _Proposal, outcome: Outcome, reason: Refusal = Refusal.NONE) -> None:
-        """End a proposal that is under way and was taken out of where it waited."""
+        """Finish a pending proposal that was already removed from its queue."""
         request_id = proposal.request_id
         del self._proposals[request_id]
         self._proposal_due.remove(proposal.deadline, request_id)
@@ -165,13 +165,13 @@ class Proposals(Reads):
         self._dirty = True
 
     def _withdraw(self, proposal: _Proposal) -> None:
-        """Take a proposal out of where it waits; what is held is sorted out later."""
+        """Remove a proposal from its queue; `_held` is filtered later."""
         self._forwarded.pop(proposal.request_id, None)
         if self._placed.get(proposal.index) is proposal:
             del self._placed[proposal.index]
 
     def _settle(self, request_id: str, index: int, term: int) -> None:
-        """End a proposal of which the state machine says that it is committed."""
+        """Finish a proposal that the state machine reports as committed."""
         proposal = self._proposals.get(request_id)
         if proposal is not None:
             self._withdraw(proposal)
@@ -179,7 +179,7 @@ class Proposals(Reads):
             self._end(proposal, _COMMITTED)
 
     def _tick_proposals(self) -> None:
-        """End the proposals whose deadline has come, and forward again what got no answer."""
+        """Expire overdue proposals and retry unanswered ones."""
         due = self._proposal_due.at(self._now)
         for proposal in due:
             self._withdraw(proposal)
@@ -195,12 +195,12 @@ class Proposals(Reads):
             if not self.in_transit(self._leader, False):
                 self._hold_unanswered()
         if self._held and self._leader:
-            # It may be heard again.
+            # The leader may be reachable again.
             self._dirty = True
 
     def _pause(self, appends: bool, pieces: bool) -> None:
         if self._paused and not appends:
-            # Only now the leader can have been asked.
+            # Restart the retry timers, because the proposals have only now been sent.
             for proposal in self._forwarded.values():
                 proposal.sent_at = self._now
         super()._pause(appends, pieces)
@@ -216,17 +216,17 @@ class Proposals(Reads):
             self._hold(proposal)
 
     def _hold(self, proposal: _Proposal) -> None:
-        """Let a proposal go to the leader anew."""
+        """Queue a proposal to be sent to the leader again."""
         proposal.index = proposal.term = 0
         self._held.append(proposal)
         self._dirty = True
 
     def _flush_proposals(self) -> None:
         """
-        Append what is held, or send it to the leader, unless that is about to change.
+        Append or forward the held proposals, unless the leader is about to change.
 
-        A leader that is not heard any more is not asked either. It may be gone, and of what never
-        left this robot it is sure that it failed.
+        Nothing is forwarded to a silent leader. It may be down, and a proposal that never left this
+        robot can be reported as definitely failed.
         """
         if self._transferring or not self._hears_leader:
             return
@@ -241,17 +241,17 @@ class Proposals(Reads):
             if self._has_room(self._uncommitted, len(proposal.data)):
                 self._place_own(proposal)
             elif proposal.tries:
-                # An earlier try may be in the log, so it cannot be refused: wait for room.
+                # An earlier attempt may be in the log, so wait for capacity instead of refusing.
                 self._held.append(proposal)
             else:
                 self._end(proposal, Outcome.REFUSED, Refusal.OVERLOADED)
 
     def _has_room(self, under_way: int, size: int) -> bool:
-        """Return whether so much more may be taken in beside what is under way."""
+        """Return whether `size` more bytes fit within the uncommitted limit."""
         return not under_way or under_way + size <= self._config.uncommitted_bytes_max
 
     def _forward(self, held: list[_Proposal]) -> None:
-        """Send proposals to the leader, as many to a message as fit in an append."""
+        """Forward proposals to the leader, in batches the size of an append."""
         batch: list[_Proposal] = []
         room = self._append_room
         for proposal in held:
@@ -275,17 +275,17 @@ class Proposals(Reads):
         )
         self._send_now.append(Send((self._leader,), message))
 
-    # -- the way through the log ------------------------------------------------------------------
+    # -- tracking in the log -----------------------------------------------------------------------
 
     def _place(self, proposal: _Proposal, index: int, term: int) -> None:
-        """Watch a place in the log for a proposal, or judge at once what it has become."""
+        """Watch a proposal's log index, or resolve it now if the outcome is known."""
         proposal.index, proposal.term = index, term
         log = self._log
         if index <= log.commit:
             entry = log.entry(index)
             if entry is not None:
                 self._judge(proposal, entry)
-            # Else it is under a snapshot: the state machine may settle it, or its deadline.
+            # Otherwise the entry was compacted; the state machine or the deadline resolves it.
         elif term < self._term and log.term(log.commit) == self._term:
             self._hold(proposal)
         else:
@@ -300,10 +300,10 @@ class Proposals(Reads):
 
     def _ask_again(self, proposal: _Proposal) -> None:
         """
-        Let a proposal whose place another one claims too go to the leader anew, but not at once.
+        Retry a proposal after a delay, because another proposal claims its index.
 
-        A leader remembers places of its earlier terms. Until the log shows which claim is void it
-        would give the same answer again, as fast as the network goes.
+        A leader caches indexes from its earlier terms. Until the log shows which claim is void, an
+        immediate retry would get the same response in a busy loop.
         """
         if self._role is _LEADER:
             self._hold(proposal)
@@ -313,7 +313,7 @@ class Proposals(Reads):
         self._forwarded[proposal.request_id] = proposal
 
     def _judge(self, proposal: _Proposal, entry: Entry) -> None:
-        """End a proposal if the committed entry at its place is its own, else try again."""
+        """Finish a proposal if the committed entry at its index matches; otherwise retry."""
         if entry.term == proposal.term and entry.data == proposal.data:
             self._end(proposal, _COMMITTED)
         else:
@@ -335,17 +335,16 @@ class Proposals(Reads):
         super()._on_committed(entries)
 
     def _on_installed(self, index: int) -> None:
-        # What stood in these places was not seen: the state machine may settle the proposals.
+        # The entries at these indexes were never seen; the state machine may settle the proposals.
         for place in [place for place in self._placed if place <= index]:
             del self._placed[place]
         super()._on_installed(index)
 
     def _replace_displaced(self) -> None:
         """
-        Try again what had a place behind the commit index in an older term.
+        Retry the proposals that have an uncommitted index from an older term.
 
-        An entry of this term is committed, so no later log has an entry of an older term behind
-        it: those places are gone.
+        An entry of this term is committed, so no future log can have an older-term entry after it.
         """
         self._displaced = False
         for proposal in [p for p in self._placed.values() if p.term < self._term]:
@@ -383,12 +382,12 @@ class Proposals(Reads):
             self._answer(origin, self._term, names, [], reason)
 
     def _take_in(self, origin: str, request_id: str, data: bytes) -> tuple[int, int] | Refusal:
-        """Append a forwarded proposal; returns its place (index, term), or why not."""
+        """Append a forwarded proposal; return its (index, term) or the refusal."""
         key = (origin, request_id)
         place = self._remembered.get(key)
         if place is not None:
             term = self._log.term(place[0])
-            # What this leader appended and has no more in memory is committed.
+            # An entry that this leader appended and has since compacted is committed.
             if term == place[1] or (term == UNAVAILABLE and place[1] == self._term):
                 return place
         if self._transferring:
@@ -408,7 +407,7 @@ class Proposals(Reads):
         self, origin: str, term: int, ids: list[str], indexes: list[int], reason: Refusal
     ) -> None:
         reply = ProposalReply(term, self._robot, tuple(ids), tuple(indexes), int(reason))
-        # A place in a term that is not durable yet may be given again after a crash.
+        # If the term is not yet durable, the index could be reassigned after a crash.
         out = self._out if self._role is _LEADER else self._send_now
         out.append(Send((origin,), reply))
 
@@ -421,8 +420,7 @@ class Proposals(Reads):
             self._on_refused(message)
         elif message.reason not in (Refusal.NOT_LEADER, Refusal.TRANSFERRING):
             self._drop(Drop.OUT_OF_RANGE)
-        # Not the leader (yet, any more, or for long): the proposals go again when a leader comes
-        # forward, or after retry_ticks.
+        # For NOT_LEADER and TRANSFERRING, retry when a leader is known or after retry_ticks.
 
     def _on_accepted(self, message: ProposalReply) -> None:
         if len(message.indexes) != len(message.request_ids):
@@ -434,7 +432,7 @@ class Proposals(Reads):
             if not 0 < index <= NUMBER_MAX:
                 self._drop(Drop.OUT_OF_RANGE)
                 continue
-            # Whoever is not in here has ended, or was sent again and waits for a later answer.
+            # A missing proposal has finished, or is being retried and awaits a later response.
             proposal = self._forwarded.pop(request_id, None)
             if proposal is not None:
                 self._place(proposal, index, message.term)
@@ -443,7 +441,7 @@ class Proposals(Reads):
         for request_id in message.request_ids:
             proposal = self._forwarded.get(request_id)
             if proposal is None or proposal.tries > 1:
-                # An earlier try may be in the log, so it is not sure that it never will be.
+                # An earlier attempt may be in the log, so the refusal is not definitive.
                 continue
             del self._forwarded[request_id]
             self._end(proposal, Outcome.REFUSED, Refusal(message.reason))

@@ -1,7 +1,7 @@
 """
-Arithmetic of majorities, simple and joint: pure functions, tested against slow obvious twins.
+Pure functions for simple and joint majorities, tested against naive versions.
 
-While two configurations hold at once (thesis 4.3), what needs a majority needs one in each.
+During joint consensus (thesis 4.3), a quorum needs a majority in each configuration.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from swarm_consensus.protocols.raft.entry import Membership
 
 
 class Tally(Enum):
-    """How an election stands."""
+    """State of an election."""
 
     WON = 'won'
     LOST = 'lost'
@@ -29,13 +29,13 @@ def reached(values: list[int]) -> int:
     """
     Return the largest number that a majority of voters has reached.
 
-    :param values: what each voter has reached, in any order; not empty.
+    :param values: each voter's value, in any order; must not be empty.
     """
     return sorted(values)[(len(values) - 1) // 2]
 
 
 def halves(membership: Membership) -> tuple[tuple[str, ...], ...]:
-    """Return the groups of voters of which each must give its majority."""
+    """Return the voter groups that must each provide a majority."""
     if membership.outgoing:
         return membership.voters, membership.outgoing
     return (membership.voters,)
@@ -50,9 +50,9 @@ def has_quorum(membership: Membership, robots: Set[str]) -> bool:
 
 def tally(membership: Membership, votes: Mapping[str, bool]) -> Tally:
     """
-    Return how an election stands.
+    Count the votes and return the state of the election.
 
-    :param votes: answers so far; those of robots that are no voters do not count.
+    :param votes: responses so far; those from non-voters are ignored.
     """
     won = True
     for half in halves(membership):
@@ -65,5 +65,5 @@ def tally(membership: Membership, votes: Mapping[str, bool]) -> Tally:
 
 
 def quorum_size(membership: Membership) -> int:
-    """Return how many voters of the larger half are a majority."""
+    """Return the majority size of the larger voter group."""
     return max(majority(len(half)) for half in halves(membership))

@@ -1,5 +1,5 @@
 """
-The Raft machine of one robot, and how to drive it.
+The Raft state machine of one robot, and its usage.
 
     raft = Raft(config, restored, random)
     loop:
@@ -8,8 +8,8 @@ The Raft machine of one robot, and how to drive it.
             ...  # carry out, in the order written in effects.py
             raft.persisted(*effects.persist.end)  # once it is durable, if it has an end
 
-Nothing happens but in these calls. Many inputs before one `take_effects` make fewer and larger
-messages; after every input gives the lowest latency.
+State changes only in these calls. Batching inputs before `take_effects` gives fewer, larger
+messages; calling it after every input gives the lowest latency.
 """
 
 from __future__ import annotations
@@ -28,18 +28,17 @@ _LEADER = Role.LEADER
 
 class Raft(Outsiders):
     """
-    Raft at one robot.
+    One robot's Raft instance.
 
-    :param config: settings.
-    :param restored: what storage gave back; `Restored()` for a robot that never ran.
-    :param random: source of election timeouts and read numbers. Its stream must differ from
-        robot to robot and from boot to boot.
-    :raises InvariantError: `restored` has gaps, or terms that fall.
+    :param restored: state loaded from storage; `Restored()` for a new robot.
+    :param random: source of election timeouts and read numbers. Its sequence must differ between
+        robots and between boots.
+    :raises InvariantError: `restored` has gaps or decreasing terms.
     :raises ConfigError: the restored snapshot is larger than snapshot_bytes_max.
     """
 
     def tick(self) -> None:
-        """Let one tick of time pass."""
+        """Advance time by one tick."""
         self._now += 1
         if self._role is _LEADER:
             self._tick_leader()
@@ -55,9 +54,9 @@ class Raft(Outsiders):
             self._tick_changes()
 
     def pass_time(self, ticks: int) -> None:
-        """Let several ticks pass: the same as so many calls of `tick`, for less."""
+        """Advance time by several ticks; a faster equivalent of repeated `tick` calls."""
         if ticks > 1:
-            # Time alone makes nothing happen in these.
+            # No timer fires during these ticks, so skip them.
             idle = min(ticks, self.idle_ticks()) - 1
             self._now += idle
             ticks -= idle
@@ -66,9 +65,9 @@ class Raft(Outsiders):
 
     def idle_ticks(self) -> int:
         """
-        Return after how many ticks, at least 1, time alone could make something happen.
+        Return the number of ticks (at least 1) until a timer could fire.
 
-        Every tick must be given nonetheless; this says how many may be given at once.
+        Every tick must still be delivered; this is how many may be batched.
         """
         waits = self._proposals or self._reads or self._changes or self._pieces_due
         if self._dirty or waits or self._founding or self._learners.waiting:
@@ -79,7 +78,7 @@ class Raft(Outsiders):
         return max(1, due - self._now)
 
     def receive(self, message: Message) -> None:
-        """Take in a peer's message. Never raises for what is in it: counts and drops."""
+        """Process a peer's message. Invalid messages are counted and dropped, never raised."""
         handler = self._handlers.get(type(message))
         if handler is None:
             self._drop(Drop.MALFORMED)
@@ -88,65 +87,64 @@ class Raft(Outsiders):
 
     def propose(self, request_id: str, data: bytes, deadline_ticks: int = 0) -> None:
         """
-        Propose a command; a ProposalResult follows, at the deadline at the latest.
+        Propose a command; a ProposalResult follows by the deadline.
 
-        :param request_id: unique over all robots and boots. While it is under way, proposing it
-            again changes nothing: one result follows.
-        :param deadline_ticks: ticks until it ends as UNKNOWN, or as NO_QUORUM where it never left
-            this robot; 0: config.proposal_ticks.
+        :param request_id: unique across all robots and boots. Repeating a pending ID has no effect
+            and yields one result.
+        :param deadline_ticks: ticks until it fails as UNKNOWN, or as NO_QUORUM if it never left
+            this robot; 0 uses config.proposal_ticks.
         """
         self._propose(request_id, data, self._deadline(deadline_ticks))
 
     def settle(self, request_id: str, index: int, term: int) -> None:
         """
-        Say that the state machine applied this proposal, which ends it as committed.
+        Report that the state machine applied a proposal, finishing it as committed.
 
-        Optional. It saves the origin of a forwarded proposal a retry where the leader's answer
-        was lost. Unknown ids are ignored.
+        This call is optional. It avoids retrying a forwarded proposal if the leader's response was
+        lost. Unknown IDs are ignored.
         """
         self._settle(request_id, index, term)
 
     def read(self, request_id: str, deadline_ticks: int = 0) -> None:
         """
-        Ask for a linearizable read; a ReadResult follows, at the deadline at the latest.
+        Request a linearizable read; a ReadResult follows by the deadline.
 
-        :param request_id: unique among the reads under way at this robot.
-        :param deadline_ticks: ticks until it is refused; 0: config.proposal_ticks.
+        :param request_id: unique among this robot's pending reads.
+        :param deadline_ticks: ticks until the read is refused; 0 uses config.proposal_ticks.
         """
         self._read(request_id, self._deadline(deadline_ticks))
 
     def transfer(self, target: str = '') -> None:
         """
-        Hand leadership over, which only the leader can; a TransferResult follows.
+        Transfer leadership (leader only); a TransferResult follows.
 
-        Until it does, proposals wait: those of this robot here, those of others where they were
-        made. It takes election_ticks at most, and one round trip where the target is there and
-        has the log.
+        Meanwhile, proposals wait at their origin. The transfer takes at most election_ticks, or one
+        round trip if the target is reachable and caught up.
 
-        :param target: a voter; '' for the one with the longest log among those that are heard.
-            This robot itself: end a transfer under way. The same again, or '': change nothing.
-            Where its rank is below another's, it hands over in its turn (config.priority).
+        :param target: a voter, or '' for the reachable voter with the longest log. During a
+            transfer, this robot's name cancels it, and '' or the same target has no effect. A
+            target with lower priority than another voter later hands over again (config.priority).
         """
         self._transfer(target)
 
     def ask_before_handover(self, may_succeed: Callable[[str], bool]) -> None:
         """
-        Have somebody asked whenever this leader is about to hand over to a robot for its rank.
+        Set a callback that approves each priority-based handover.
 
-        :param may_succeed: whether a voter may be handed leadership now; where it may not, it is
-            asked again with the next heartbeat.
+        :param may_succeed: returns whether a voter may take over now; if not, it is called again at
+            the next heartbeat.
         """
         self._may_succeed = may_succeed
 
     def heirs(self) -> tuple[str, ...]:
-        """Return the voters that could take over from this leader at once; () where it is none."""
+        """Return the voters that could take over immediately; () if this is not the leader."""
         return tuple(p.robot for p in self._heirs()) if self._role is _LEADER else ()
 
     def silent(self, ticks: int) -> tuple[str, ...]:
         """
-        Return the followers that have not answered this leader for so long.
+        Return the followers that have not responded for `ticks` ticks.
 
-        One whose log contradicts this one's does not want to, and answers no other leader either.
+        Followers with a contradicting log are excluded: they would ignore any other leader too.
         """
         return tuple(
             p.robot
@@ -156,7 +154,7 @@ class Raft(Outsiders):
 
     @property
     def followers(self) -> tuple[str, ...]:
-        """All other members, where this robot leads; else ()."""
+        """All other members if this robot is the leader; otherwise ()."""
         return self._follower_names
 
     def change(
@@ -167,19 +165,17 @@ class Raft(Outsiders):
         deadline_ticks: int = 0,
     ) -> None:
         """
-        Change who holds the log; a ChangeResult follows, at the deadline at the latest.
+        Change the membership; a ChangeResult follows by the deadline.
 
-        Any robot may be asked; the leader does it, one change at a time. Who votes now and is to
-        vote no more may become a learner or leave; a robot that is to vote must be a learner
-        first, and should have caught up. While config.voters_max is set the leader changes voters
-        by itself, too.
+        Any robot accepts the request; the leader applies one change at a time. A removed voter may
+        become a learner or leave. A new voter must be a learner first and should have caught up. If
+        config.voters_max is set, the leader also changes voters automatically.
 
-        :param request_id: unique over all robots and boots; while it is under way, asking it again
-            changes nothing.
-        :param voters: all robots that are to vote.
-        :param learners: all others that are to hold the log.
-        :param deadline_ticks: ticks until it ends as UNKNOWN, or as NOT_LEADER where it never left
-            this robot; 0: config.proposal_ticks.
+        :param request_id: unique across all robots and boots; repeating a pending ID has no effect.
+        :param voters: the complete new set of voters.
+        :param learners: the complete new set of learners.
+        :param deadline_ticks: ticks until it fails as UNKNOWN, or as NOT_LEADER if it never left
+            this robot; 0 uses config.proposal_ticks.
         """
         self._ask_change(request_id, voters, learners, self._deadline(deadline_ticks))
 
@@ -189,19 +185,19 @@ class Raft(Outsiders):
 
     def pause(self, appends: bool, pieces: bool) -> None:
         """
-        Say what was handed out to be sent and has not left yet; see config.append_target_bytes.
+        Report which outgoing messages are still queued; see config.append_target_bytes.
 
-        While that is so no further appends and proposals are made to wait behind it, and what a
-        follower has not got is not taken for lost.
+        While they are queued, no further appends or proposals are sent, and data that a follower
+        lacks is not treated as lost.
 
-        :param appends: messages of the log wait.
-        :param pieces: pieces of a snapshot wait.
+        :param appends: whether log messages are queued.
+        :param pieces: whether snapshot chunks are queued.
         """
         if (appends, pieces) != (self._paused, self._pieces_paused):
             self._pause(appends, pieces)
 
     def set_direct(self, direct: bool) -> None:
-        """Say whether each receiver of a message costs a packet; see learners.py."""
+        """Set whether each recipient of a message costs a packet; see learners.py."""
         if direct != self._direct:
             self._direct = direct
             if self._role is _LEADER:
@@ -210,7 +206,7 @@ class Raft(Outsiders):
 
     def persisted(self, index: int, term: int) -> None:
         """
-        Say that a `Persist` is durable, in the order of the batches.
+        Report that a `Persist` is durable; call this in batch order.
 
         :param index: index of its `end`.
         :param term: term of its `end`.
@@ -219,24 +215,25 @@ class Raft(Outsiders):
 
     def sign_of_life(self) -> Send | None:
         """
-        Return what shows the leader that this follower is there, though its disk takes long.
+        Return a keep-alive for the leader, for use during a slow disk write.
 
-        It may leave before anything is durable, since it promises nothing: it answers no round, on
-        which reads and leases rest, and says nothing of the log. None: there is no leader to tell.
+        It may be sent before anything is durable because it promises nothing: it acknowledges no
+        round (on which reads and leases depend) and no entries. Returns None if there is no leader.
         """
         return self._sign_of_life()
 
     def snapshot(self, index: int, data: bytes) -> None:
         """
-        Hand in the state as it is with everything up to `index` applied, so that the log can go.
+        Provide a snapshot of the state at `index`, so that the log can be compacted.
 
-        It is made durable by the next batch; until then the log is. When to do it is the caller's
-        choice. One of the present snapshot's index changes nothing, and so does an older one where
-        a leader's snapshot waits to be handed out.
+        The next batch persists it; until then the stored log remains. The caller chooses when to
+        take snapshots. The call has no effect at the current snapshot's index, or at an older one
+        while a leader's snapshot awaits delivery.
 
-        :param index: an entry that was handed out as committed, or an installed snapshot's.
-        :param data: the state; the same bytes at every robot that has applied the same.
-        :raises InvariantError: `index` was not handed out, or is older than the present snapshot.
+        :param index: index of an entry delivered as committed, or of an installed snapshot.
+        :param data: the state; must be byte-identical on all robots at this index.
+        :raises InvariantError: `index` has not been delivered, or is older than the current
+            snapshot.
         :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
         """
         self._compact(index, data)
@@ -297,7 +294,7 @@ class Raft(Outsiders):
         return effects
 
     def status(self) -> RaftStatus:
-        """Return how Raft stands here."""
+        """Return the local Raft status."""
         log = self._log
         leads = self._role is _LEADER
         match = {p.robot: p.match for p in self._followers}
@@ -328,11 +325,11 @@ class Raft(Outsiders):
             outside=self.outside,
         )
 
-    # What people are told of at once when it changes; looked at in every step.
+    # Status properties that are polled every step, so that changes are reported immediately.
 
     @property
     def has_quorum(self) -> bool:
-        """Return whether this robot is in contact with a quorum, itself or by its leader."""
+        """Return whether this robot reaches a quorum, directly or through its leader."""
         return self._quorum_heard() if self._role is _LEADER else self._hears_leader
 
     @property
@@ -342,17 +339,17 @@ class Raft(Outsiders):
 
     @property
     def contradictions(self) -> tuple[Contradiction, ...]:
-        """Return where logs of others contradict this one."""
+        """Return the contradictions between peers' logs and the local log."""
         return tuple(self._contradictions.values())
 
     @property
     def role(self) -> Role:
-        """What this robot is in its term."""
+        """This robot's role in the current term."""
         return self._role
 
     @property
     def leader(self) -> str:
-        """Leader of the term; '' for none known."""
+        """Leader of the current term; '' if unknown."""
         return self._leader
 
     @property
@@ -367,15 +364,15 @@ class Raft(Outsiders):
 
     @property
     def last_index(self) -> int:
-        """Last entry of the log; 0: there is none."""
+        """Index of the last log entry; 0 if there is none."""
         return self._log.last_index
 
     @property
     def membership(self) -> Membership:
-        """Who holds the log; the same object until that changes."""
+        """Current membership; the same object until it changes."""
         return self._membership
 
     def meet(self, robot: str) -> None:
-        """Take in what a robot says that neither the configuration nor the log here names."""
+        """Accept messages from a robot that is in neither the configuration nor the log."""
         if robot not in self._known:
             self._known |= {robot}

@@ -1,18 +1,16 @@
 """
-Sixth floor: linearizable reads without the log (ReadIndex, thesis 6.4).
+Read layer: linearizable reads that bypass the log (ReadIndex, thesis 6.4).
 
-The leader notes its commit index, then has a quorum confirm by a heartbeat round that it still
-leads; whoever has applied up to that index may answer. All reads that wait share one round. A
-leader that has committed nothing of its own term does not know yet what is committed, so its
-reads wait. A follower asks the leader for the index and waits until it has applied so far.
+The leader records its commit index and confirms its leadership with a heartbeat round. Any robot
+that has applied that index may then serve the read. All pending reads share one round. Reads wait
+until the leader has committed an entry of its own term, since only then does it know the commit
+index. A follower requests the index from the leader and waits until it has applied it.
 
-With leases (6.4.1) the leader needs no round of its own for a read where a quorum answered one
-that began less than a lease ago: each robot of that quorum has promised, by answering, to elect
-nobody for an election timeout from when it heard the leader, which was after the round began. A
-robot that hears of a higher term, or is rebooted, still keeps the promise. A candidate that the
-leader sent itself is exempt from it, so with the first word to campaign the leases of a term are
-over, even if the transfer is aborted: the word may come late. A lease rests on bounded clocks,
-a round on nothing.
+With leases (6.4.1), a read needs no round if a quorum answered one that started less than a lease
+duration ago. By answering, each robot promised not to vote for one election timeout after receiving
+the heartbeat. The promise survives a higher term or a reboot. A candidate chosen by the leader is
+exempt, so the first TimeoutNow ends leases for the term, even if the transfer is aborted, because
+the message may arrive late. Leases assume bounded clock drift; rounds do not.
 """
 
 from __future__ import annotations
@@ -33,10 +31,10 @@ from swarm_consensus.protocols.raft.transfer import Transfer
 
 class _Read:
     """
-    A read of this robot.
+    A local read.
 
-    :ivar deadline: tick at which it ends.
-    :ivar asked: a leader was asked for the index.
+    :ivar deadline: tick at which it expires.
+    :ivar asked: whether the read index was requested from a leader.
     """
 
     __slots__ = ('asked', 'deadline', 'request_id')
@@ -61,20 +59,21 @@ class _Round:
 
 class Reads(Transfer):
     """
-    Reads on their way.
+    Layer that tracks pending reads.
 
-    :ivar _reads: reads of this robot that have not ended, by request id.
-    :ivar _read_due: the same by their deadlines.
-    :ivar _reads_held: those that wait until a leader can be asked.
-    :ivar _reads_asked: followers: those that the leader was asked for, by number, oldest first.
+    :ivar _reads: pending local reads, by request ID.
+    :ivar _read_due: pending reads, by deadline.
+    :ivar _reads_held: reads waiting for a leader.
+    :ivar _reads_asked: at a follower, reads sent to the leader, by request number, oldest first.
     :ivar _reads_asked_at: tick when the leader was last asked.
-    :ivar _reads_ask: followers: ask (again) at the next occasion.
-    :ivar _reads_ready: followers: index that must be committed here first, and the reads.
-    :ivar _reads_remote: leader: newest number that each other robot asked for. Its answer serves
-        all that the robot had asked for before, since those began before, too.
-    :ivar _rounds: leader: rounds that were begun for reads, oldest first.
-    :ivar _begun: leader, with leases: rounds that no quorum has answered, and the tick of each.
-    :ivar _lease_until: leader: tick from which the lease is over; 0: there was none.
+    :ivar _reads_ask: at a follower, whether to send a request at the next flush.
+    :ivar _reads_ready: at a follower, reads paired with the index that must first be committed
+        locally.
+    :ivar _reads_remote: at the leader, each peer's newest request number. Its response also covers
+        that peer's earlier requests.
+    :ivar _rounds: at the leader, rounds started for reads, oldest first.
+    :ivar _begun: at the leader with leases, unconfirmed rounds and their start ticks.
+    :ivar _lease_until: at the leader, the tick at which the lease expires; 0 if there was none.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -91,7 +90,7 @@ class Reads(Transfer):
         self._begun: deque[tuple[int, int]] = deque()
         self._lease_until = 0
         self._read_results: list[ReadResult] = []
-        # The answer to a question of an earlier boot must not be taken for one to ours.
+        # Start at a random number, so that responses meant for an earlier boot do not match.
         self._read_number = random.getrandbits(40) << 20
         self._retry_ticks = config.retry_ticks or max(2, config.heartbeat_ticks * 3 // 2)
         super().__init__(config, restored, random)
@@ -122,7 +121,7 @@ class Reads(Transfer):
     # -- at every robot -------------------------------------------------------------------------
 
     def _read(self, request_id: str, deadline: int) -> None:
-        """Begin a read."""
+        """Start a read."""
         if request_id in self._reads:
             return
         self._dirty = True
@@ -136,7 +135,7 @@ class Reads(Transfer):
         self._reads_ask = True
 
     def _tick_reads(self) -> None:
-        """End the reads whose deadline has come, and ask again where no answer came."""
+        """Expire overdue reads and retry unanswered ones."""
         due = self._read_due.at(self._now)
         for read in due:
             self._end_read(read, 0, Refusal.TIMEOUT if read.asked else Refusal.NO_QUORUM)
@@ -160,14 +159,14 @@ class Reads(Transfer):
         ]
 
     def _end_reads(self, index: int, reads: list[_Read]) -> None:
-        """Answer reads, except those that have ended meanwhile."""
+        """Complete the reads that are still pending."""
         for read in reads:
             if self._is_open(read):
                 self._end_read(read, index)
         self._dirty = True
 
     def _end_read(self, read: _Read, index: int, reason: Refusal = Refusal.NONE) -> None:
-        """End a read that is open."""
+        """Finish a pending read."""
         del self._reads[read.request_id]
         self._read_due.remove(read.deadline, read.request_id)
         self._read_results.append(ReadResult(read.request_id, index, reason))
@@ -176,7 +175,7 @@ class Reads(Transfer):
     # -- at the leader --------------------------------------------------------------------------
 
     def _flush_reads_leader(self) -> None:
-        """Have the next heartbeat round serve the reads that wait, if there may be any."""
+        """Serve pending reads by lease or with the next heartbeat round, if allowed yet."""
         if self._log.commit < self._term_start:
             return
         for read in self._reads_held:
@@ -205,7 +204,7 @@ class Reads(Transfer):
         super()._begin_round()
 
     def _take_membership(self) -> None:
-        # What others answered was asked of other voters.
+        # Earlier rounds were confirmed by a different set of voters.
         self._begun.clear()
         self._lease_until = 0
         super()._take_membership()
@@ -227,7 +226,7 @@ class Reads(Transfer):
         if not 0 < message.number <= NUMBER_MAX:
             self._drop(Drop.OUT_OF_RANGE)
         elif self._role is not Role.LEADER:
-            # Its origin asks again when it knows a leader.
+            # The origin retries once it knows the leader.
             self._drop(Drop.UNASKED)
         elif message.number > self._reads_remote.get(message.origin, 0):
             self._reads_remote[message.origin] = message.number
@@ -237,7 +236,7 @@ class Reads(Transfer):
     # -- at a follower --------------------------------------------------------------------------
 
     def _flush_reads_follower(self) -> None:
-        """Ask the leader for the index of the reads that wait."""
+        """Request the read index from the leader for the pending reads."""
         self._reads_ask = False
         if self._reads_held:
             self._read_number += 1
@@ -247,7 +246,7 @@ class Reads(Transfer):
             self._reads_held = []
         if self._reads_asked:
             self._reads_asked_at = self._now
-            # The newest number asks for the older ones again.
+            # The newest request number also covers the older ones.
             request = ReadRequest(self._robot, self._read_number)
             self._send_now.append(Send((self._leader,), request))
 
@@ -257,7 +256,7 @@ class Reads(Transfer):
         if not 0 <= message.index <= NUMBER_MAX:
             self._drop(Drop.OUT_OF_RANGE)
             return
-        # A question that was repeated bears the newest number, whose own reads may have ended.
+        # A retry carries the newest number, whose own reads may already have finished.
         answered = [number for number in self._reads_asked if number <= message.number]
         if message.number > self._read_number or not answered:
             self._drop(Drop.STALE)
@@ -267,7 +266,7 @@ class Reads(Transfer):
         self._dirty = True
 
     def _release_reads(self) -> None:
-        """Answer the reads whose index is committed here by now."""
+        """Complete the reads whose index is now committed locally."""
         waiting = []
         for index, reads in self._reads_ready:
             if index <= self._log.commit:

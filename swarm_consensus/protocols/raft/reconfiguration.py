@@ -1,40 +1,36 @@
 """
-Floor of membership changes: by joint consensus (thesis 4.3), one at a time; `changes.py` has the
-arithmetic.
+Layer for membership changes by joint consensus (thesis 4.3), one at a time; see `changes.py` for
+the pure functions.
 
-The leader appends an entry that holds the joint membership; when that is committed, by old and new
-voters, it appends the one that ends the joint phase, and when that is committed the change is
-done. Each membership is in force at a robot from when its entry stands in the log there. A leader
-begins a change only after a commit of its own term: before, an entry of an older leader may hold
-a membership that it does not know to be void or not. A new leader that finds a joint membership
-in its log ends it by itself.
+The leader appends the joint membership. Once old and new voters commit it, the leader appends the
+final membership, and the change is done when that commits. A membership takes effect on a robot as
+soon as it is in its log. A leader starts a change only after committing an entry of its own term,
+because until then it cannot know whether an older leader's membership entry is void. A new leader
+that finds a joint membership completes the change.
 
-A leader that is no voter any more leads until that is committed, and then goes, after it has told
-the best of the voters to campaign at once.
+A leader that is no longer a voter leads until the change commits, then asks the best voter to
+campaign immediately and steps down.
 
-A robot that lost its log
--------------------------
-A voter that lost its log has lost promises: a vote that it gave, entries that it acknowledged. So
-it never votes and what it acknowledges does not count: to the others it is a voter that is dead,
-which costs them one failure and no safety. It can be healed by a change that makes it a learner,
-naming the token of the loss (HardState.lost), and that a quorum commits without it. Why it may
-then forget its loss, vote when it is asked, and be made a voter again:
+A voter that lost its log has also lost its promises: its vote and its acknowledgements. It
+therefore never votes and its acknowledgements do not count. To the others it is a failed voter,
+which reduces fault tolerance but not safety. It recovers through a change that demotes it to
+learner, lists the loss token (HardState.lost) and commits without it. It may then clear the token,
+vote on request and be promoted again, for the following reason.
 
-Let Q be the robots that stored the joint entry of that change, of term T: a majority of the n old
-voters, not counting the lost one, X. Any quorum of old voters that a candidate could gather with
-an old vote of X has a majority less one of the n - 1 others, so it shares a robot G with Q that is
-not X. Take the first leader after T without the joint entry. G acknowledged the entry before it
-gave its vote, else its term would have refused the entry; so it voted for a log at least as up to
-date as one with the entry, of no leader's between, as this one is the first: a log with the
-entry. So from T on every leader has the entry, whatever X voted before its loss; and what was
-committed by X's old acknowledgements is in those logs by the same count: it was stored by a
-majority less one of the others, and the elections up to T were won without a new vote of X. Under
-the membership that follows, X is no voter, and whoever still believes otherwise has a log without
-the change, for which X, once it knows the change to be committed, does not vote. An older
-membership in which X is no voter shows nothing of this kind, hence the token.
+Let X be the lost voter, and Q the robots that stored the change's joint entry of term T: a majority
+of the n old voters, excluding X. Any old-voter quorum that includes an old vote of X contains a
+majority minus one of the other n - 1, so it shares a robot G other than X with Q. Suppose there is
+a first leader after T without the joint entry. G acknowledged the entry before voting, or its term
+would have made it reject the entry. So G voted for a log at least as up to date as one with the
+entry, and as this leader is the first, its log has the entry: a contradiction. Every leader from T
+on therefore has the entry, whatever X voted before the loss. By the same count, these logs contain
+the entries committed with X's old acknowledgements: a majority minus one of the others stored them,
+and elections up to T were won without a new vote from X. In the next membership X is not a voter. A
+candidate that believes otherwise lacks the change, and X does not vote for it once X knows that the
+change is committed. An older membership without X as a voter proves none of this, hence the token.
 
-An old acknowledgement of X may reach a leader after it heard of the loss; what X sends without the
-token does not count until X has answered, without it, a heartbeat that left later.
+An old acknowledgement from X may reach a leader after the loss was reported. Messages from X
+without the token therefore count only after X has answered a later heartbeat without it.
 """
 
 from __future__ import annotations
@@ -58,7 +54,7 @@ from swarm_consensus.protocols.raft.proposals import Proposals
 from swarm_consensus.protocols.raft.quorum import majority
 from swarm_consensus.protocols.raft.status import Drop, Role
 
-# Changes of one robot that wait at once, and ends that a leader remembers for who asks again.
+# Maximum number of pending changes per robot, and of results a leader caches for retries.
 CHANGES_MAX = 16
 ENDS_MAX = 1024
 
@@ -67,9 +63,9 @@ _Key = tuple[str, str]
 
 class _Change:
     """
-    A change that this robot was asked for and that has not ended.
+    A pending membership change requested at this robot.
 
-    :ivar term: term of the leader that it went to; 0: it waits for one.
+    :ivar term: term of the leader it was sent to; 0 while waiting for a leader.
     """
 
     __slots__ = ('due', 'learners', 'request_id', 'sent_at', 'term', 'voters')
@@ -87,15 +83,15 @@ class _Change:
 
 class Changes(Proposals):
     """
-    Changes of membership.
+    Layer that handles membership changes.
 
-    :ivar _changes: changes that this robot was asked for and that have not ended, by request id.
-    :ivar _change: leader: (origin, request id) of the change under way; None where there is none
-        that anybody waits for.
-    :ivar _change_ends: leader: how changes of this term ended, by (origin, request id).
-    :ivar _settling: leader: entry to be committed before a membership can change (further): the
-        latest that set one, or the one that opened the term; 0: none.
-    :ivar _leaving: leader: that this robot is no voter is committed, so it goes.
+    :ivar _changes: pending changes requested at this robot, by request ID.
+    :ivar _change: at the leader, the (origin, request ID) of the change in progress; None if no
+        requester is waiting.
+    :ivar _change_ends: at the leader, the results of this term's changes, by (origin, request ID).
+    :ivar _settling: at the leader, the entry that must commit before the next change: the latest
+        membership entry or the term's first entry; 0 if there is none.
+    :ivar _leaving: whether the leader must step down because its removal as a voter is committed.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -123,7 +119,7 @@ class Changes(Proposals):
     def _on_leader_known(self) -> None:
         for change in list(self._changes.values()):
             if change.term and change.term != self._term:
-                # Whether the last leader took it in, and how far it came, is not known.
+                # It is unknown whether the previous leader accepted or completed the change.
                 self._end_change(change, ChangeEnd.UNKNOWN, 'the leader changed meanwhile')
         super()._on_leader_known()
 
@@ -136,7 +132,7 @@ class Changes(Proposals):
     def _ask_change(
         self, request_id: str, voters: Iterable[str], learners: Iterable[str], due: int
     ) -> None:
-        """Begin to have a change made."""
+        """Queue a membership change."""
         if request_id in self._changes:
             return
         self._dirty = True
@@ -152,7 +148,7 @@ class Changes(Proposals):
         self._dirty = True
 
     def _tick_changes(self) -> None:
-        """End the changes whose deadline has come, and send again what got no answer."""
+        """Expire overdue changes and retry unanswered ones."""
         for change in list(self._changes.values()):
             if self._now >= change.due:
                 if change.term:
@@ -165,7 +161,7 @@ class Changes(Proposals):
                 self._dirty = True
 
     def _flush_changes(self) -> None:
-        """Take in the changes that wait, or send them to the leader."""
+        """Process the pending changes, or forward them to the leader."""
         for change in list(self._changes.values()):
             if self._role is Role.LEADER:
                 self._take_own_change(change)
@@ -203,17 +199,17 @@ class Changes(Proposals):
         if not self._is_peer(message.origin):
             return
         if self._role is not Role.LEADER or message.term != self._term:
-            # Its origin learns of a leader of another term by itself.
+            # The origin discovers the new term's leader by itself.
             self._drop(Drop.UNASKED)
         elif self._log.commit >= self._term_start:
-            # Else it asks again.
+            # Before the term's first commit, ignore the request; the origin retries.
             key = (message.origin, message.request_id)
             self._answer_change(key, self._take_change(key, message.voters, message.learners))
 
     def _take_change(
         self, key: _Key, voters: Iterable[str], learners: Iterable[str]
     ) -> tuple[ChangeEnd, str] | None:
-        """Begin a change, or say at once how it ends; None: it is under way."""
+        """Start a change; return its result if already known, or None if it is in progress."""
         known = self._change_ends.get(key)
         if known is not None or key == self._change:
             return known
@@ -231,7 +227,7 @@ class Changes(Proposals):
         return None
 
     def _unfit(self, voters: tuple[str, ...]) -> str:
-        """Return why these voters could not commit anything now, for people; '' where they can."""
+        """Return a readable reason why these voters cannot commit now, or '' if they can."""
         present = [p for p in self._followers if self._now - p.heard < self._patience(p)]
         live = {p.robot for p in present if not p.lost}
         live.add(self._robot)
@@ -246,7 +242,7 @@ class Changes(Proposals):
         return ''
 
     def _begin_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
-        """Append the membership that begins a legal change."""
+        """Append the first membership of a valid change."""
         losses = [p.lost for p in self._followers if p.lost]
         self._set_membership(begin(self._membership, voters, learners, losses))
 
@@ -259,7 +255,7 @@ class Changes(Proposals):
         self._take_membership()
 
     def _answer_change(self, key: _Key, ended: tuple[ChangeEnd, str] | None) -> None:
-        """Say how a change ended, now and to who asks again."""
+        """Report a change's result and cache it for retries."""
         if ended is None:
             return
         end, reason = ended
@@ -276,7 +272,7 @@ class Changes(Proposals):
         if change is not None:
             self._end_change(change, end, reason)
 
-    # -- as it is committed ---------------------------------------------------------------------
+    # -- commit handling ---------------------------------------------------------------------------
 
     def _on_committed(self, entries: list[Entry]) -> None:
         super()._on_committed(entries)
@@ -284,7 +280,7 @@ class Changes(Proposals):
             self._settle_membership()
 
     def _settle_membership(self) -> None:
-        """Go on from a membership that is committed."""
+        """Take the next step after a membership is committed."""
         self._settling = 0
         if self._membership.joint:
             self._set_membership(finish(self._membership))
@@ -294,11 +290,11 @@ class Changes(Proposals):
             key, self._change = self._change, None
             self._answer_change(key, (ChangeEnd.DONE, ''))
         self._leaving = not self._is_voter
-        # Changes that waited for the first commit of the term can go on.
+        # Changes that were waiting for the term's first commit can now proceed.
         self._dirty = True
 
     def _let_go(self) -> None:
-        """Stop looking after the robots that are no members any more, and tell them why."""
+        """Stop tracking removed members and send them the commit of their removal."""
         gone = [name for name in self._follower_names if name not in self._membership.robots]
         if gone:
             farewell = Heartbeat(self._term, self._robot, self._log.commit, 0)
@@ -319,7 +315,7 @@ class Changes(Proposals):
         super()._flush_follower()
 
     def _forget_loss(self) -> None:
-        """Be a learner like any other, if that is what the swarm has decided after the loss."""
+        """Clear the loss token once the swarm has readmitted this robot as a learner."""
         membership = self._memberships.at(self._log.commit)
         if (
             self._lost in membership.readmitted

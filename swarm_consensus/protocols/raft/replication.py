@@ -1,9 +1,9 @@
 """
-Fourth floor: the leader's log becomes everybody's log (thesis 3.5, 3.6, 10.2).
+Replication layer: copies the leader's log to all followers (thesis 3.5, 3.6, 10.2).
 
-The leader sends nothing while it takes in; `_flush_leader` looks at once at all that changed and
-makes the fewest messages of it: followers that need the same entries share one append. A commit
-index that moved goes out with the entries, or at once by a heartbeat that wants no answer.
+The leader sends nothing while processing input. `_flush_leader` then batches all changes into as
+few messages as possible; followers that need the same entries share one append. A new commit index
+is sent with the entries, or immediately in a heartbeat that needs no response.
 """
 
 from __future__ import annotations
@@ -34,31 +34,31 @@ _REPLICATE = Flow.REPLICATE
 _LEADER = Role.LEADER
 _CONFIG = EntryKind.CONFIG
 
-# Stands in for a voter that lost its log: it never acknowledges anything.
+# Placeholder for a voter that lost its log; it never acknowledges anything.
 _NOBODY = Progress('', 1, 0)
 
 
 class Replication(Following):
     """
-    The log on its way, as its leader sees it.
+    Leader side of log replication.
 
-    :ivar _progress: each follower's, by name; empty unless leading. A robot that a change removes
-        is one until the change is committed, so that it hears of it.
-    :ivar _groups: the progress of each voter, a group for each half. None stands for the leader,
-        whose match is what its own disk holds.
-    :ivar _term_start: place of the entry that opened the term; 0 unless leading. Once it is
-        committed, everything that older terms committed is known to be.
-    :ivar _round: heartbeat rounds begun in this term.
-    :ivar _out: where messages to followers go: `_send_now`, or `_send_after` while it is not sure
-        that the term itself is durable.
-    :ivar _round_wanted: a heartbeat round is due, and `_beat` that it is one of the regular ones,
-        whose answers show what got lost.
-    :ivar _flush: entries, probes or a commit index wait to be sent.
-    :ivar _paused: appends that were made have not left this robot yet; `_pieces_paused`: pieces of
-        a snapshot have not.
-    :ivar in_transit: set by the caller; whether its link to a robot is still delivering appends,
-        or with True pieces of a snapshot. These are not lost, and are not sent again.
-    :ivar lossy: set by the caller; robots whose link loses messages.
+    :ivar _progress: progress by follower name; empty unless leading. A removed robot stays until
+        the change is committed, so that it learns of its removal.
+    :ivar _groups: voter progress, grouped by joint half. None represents the leader, whose match is
+        its own persisted index.
+    :ivar _term_start: index of the term's first entry; 0 unless leading. Once it is committed, all
+        commits of older terms are known.
+    :ivar _round: number of heartbeat rounds started in this term.
+    :ivar _out: queue for messages to followers: `_send_now`, or `_send_after` until the term is
+        known to be durable.
+    :ivar _round_wanted: whether a heartbeat round is due; `_beat` marks a periodic round, whose
+        responses reveal losses.
+    :ivar _flush: whether entries, probes or a commit index are waiting to be sent.
+    :ivar _paused: whether appends are still queued locally; `_pieces_paused` is the same for
+        snapshot chunks.
+    :ivar in_transit: caller-provided check for whether the link to a robot is still delivering
+        appends (or, with True, snapshot chunks). These are not resent.
+    :ivar lossy: caller-provided set of robots with lossy links.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -78,7 +78,7 @@ class Replication(Following):
         self.in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
         self.lossy: Container[str] = ()
         self._append_room = config.append_target_bytes or config.append_bytes_max
-        # Entries that fit in an append, were they empty.
+        # Maximum number of entries per append, assuming empty payloads.
         self._entries_max = max(1, self._append_room // ENTRY_OVERHEAD_BYTES)
         super().__init__(config, restored, random)
 
@@ -102,10 +102,10 @@ class Replication(Following):
         super()._become_leader()
         self._follow_all()
         self._beat_at = self._now + self._config.heartbeat_ticks
-        # An entry of its own lets the leader commit at once what older terms left (thesis 6.4).
+        # A no-op entry lets the leader commit entries of older terms immediately (thesis 6.4).
         self._term_start = self._append_own(EntryKind.NOOP, b'')
-        # Voters answered a question that left after the term was durable. One that is a quorum
-        # by itself asked nobody: what it says of the term must wait for its disk.
+        # Vote requests are sent only after the term is durable. A robot that is a quorum by itself
+        # sent none, so its messages must wait for the disk.
         alone = tally(self._membership, {self._robot: True}) is Tally.WON
         self._out = self._send_after if alone else self._send_now
 
@@ -115,7 +115,7 @@ class Replication(Following):
             self._follow_all()
 
     def _follow_all(self) -> None:
-        """Keep track of each other member; of a new one's log nothing is known."""
+        """Track the progress of all other members, starting new ones from scratch."""
         committed = self._memberships.at(self._log.commit)
         names = dict.fromkeys(self._membership.robots + committed.robots)
         names.pop(self._robot, None)
@@ -135,7 +135,7 @@ class Replication(Following):
         return self._config.election_ticks * (PATIENCE if p.robot in self._learners.names else 1)
 
     def _hurry(self, robot: str) -> None:
-        """Note that a robot waits for committed entries."""
+        """Record that a robot is waiting for committed entries."""
         if robot in self._learners.names:
             self._learners.hurry(robot, self._now)
             self._flush = self._dirty = True
@@ -152,7 +152,7 @@ class Replication(Following):
         return _NOBODY if p.lost else p
 
     def _append_own(self, kind: EntryKind, data: bytes) -> int:
-        """Append an entry of this term; returns its index."""
+        """Append an entry of this term and return its index."""
         index = self._log.last_index + 1
         self._log.append(Entry(index, self._term, kind, data))
         self._flush = self._dirty = True
@@ -165,34 +165,34 @@ class Replication(Following):
         if self._now < self._beat_at:
             return
         if not self._quorum_heard():
-            # CheckQuorum: whoever cannot commit must not seem to lead (thesis 6.2).
+            # CheckQuorum: a leader that cannot commit must step down (thesis 6.2).
             self._become_follower(self._term, '')
             return
         self._beat_at = self._now + self._config.heartbeat_ticks
         self._round_wanted = self._beat = self._dirty = True
 
     def _quorum_heard(self) -> bool:
-        """Return whether a quorum, this robot included, was heard within the election timeout."""
+        """Return whether a quorum, including this robot, responded within the election timeout."""
         since = self._now - self._config.election_ticks
         heard = {p.robot for p in self._followers if p.heard > since and not p.lost}
         heard.add(self._robot)
         return has_quorum(self._membership, heard)
 
     def _reached(self, of_follower: Callable[[Progress], int], own: int) -> int:
-        """Return what a quorum has reached: in each half a majority."""
+        """Return the highest value reached by a majority of each half."""
         return min(
             reached([own if p is None else of_follower(p) for p in group]) for group in self._groups
         )
 
     def _advance_commit(self) -> None:
-        """Commit what a quorum holds durably, if it is of this term (thesis 3.6.2)."""
+        """Commit up to the index durable on a quorum, if it is of this term (thesis 3.6.2)."""
         log = self._log
         own, index = log.persisted, NUMBER_MAX
         for group in self._groups:
             half = sorted([own if p is None else p.match for p in group])[(len(group) - 1) // 2]
             if half < index:
                 index = half
-        # Terms never fall along the log: from _term_start on, all entries are of this term.
+        # Terms never decrease, so all entries from _term_start on are of this term.
         if index > log.commit and index >= self._term_start:
             if self._learners.names:
                 self._flush = True
@@ -207,13 +207,13 @@ class Replication(Following):
     # -- sending ------------------------------------------------------------------------------
 
     def _flush_leader(self) -> None:
-        """Make messages of all that waits for the followers."""
+        """Create the pending messages for the followers."""
         if self._beat and self._learners.names:
             self._beat_learners()
         if self._flush and not self._paused:
             self._flush = False
             if self._beat and (self._direct or self._config.append_target_bytes):
-                # The round that is about to begin may overtake these appends.
+                # The upcoming heartbeat round may overtake these appends.
                 self._mark(self._round + 1)
             self._send_appends()
         if self._round_wanted:
@@ -234,14 +234,14 @@ class Replication(Following):
                 p.sent_commit = commit
 
     def _beat_learners(self) -> None:
-        """Send learners the heartbeats of the round that is about to begin."""
+        """Send the upcoming round's heartbeats to the learners."""
         groups = self._learners.heartbeats(self._followers, self._log.commit, self.lossy, self._now)
         for (commit, ask), names in groups.items():
             heartbeat = Heartbeat(self._term, self._robot, commit, self._round + 1 if ask else 0)
             self._out.append(Send(tuple(names), heartbeat))
 
     def _begin_round(self) -> None:
-        """Send a heartbeat that is to be answered; it carries the commit index, too."""
+        """Send a heartbeat that requires a response and carries the commit index."""
         self._round += 1
         commit = self._log.commit
         asked = [p for p in self._followers if p.robot not in self._learners.names]
@@ -253,23 +253,23 @@ class Replication(Following):
         if self._beat:
             self._beat = False
             self._mark(self._round)
-        # Where this robot alone is a quorum, nobody needs to answer.
+        # No responses are needed if this robot alone is a quorum.
         self._on_round_answered()
 
     def _mark(self, round_: int) -> None:
-        """Have the answers to a round show what got lost of all that has left this robot."""
+        """Record the send positions, so that responses to this round reveal losses."""
         for p in self._followers:
             if not self._delayed(p):
                 p.mark(round_)
 
     def _delayed(self, p: Progress) -> bool:
-        """Return whether something for a follower has yet to leave this robot."""
+        """Return whether messages for a follower are still queued locally."""
         snapshot = p.flow is Flow.SNAPSHOT
         paused = self._pieces_paused if snapshot else self._paused
         return paused or self.in_transit(p.robot, snapshot)
 
     def _pause(self, appends: bool, pieces: bool) -> None:
-        """Take note of what is held back, and go on with what is not any more."""
+        """Record which messages are delayed, and resume sending when they no longer are."""
         resumed = self._paused and not appends
         self._paused, self._pieces_paused = appends, pieces
         if resumed:
@@ -283,13 +283,13 @@ class Replication(Following):
         return tuple([p.robot for p in group])
 
     def _send_appends(self) -> None:
-        """Send each follower what it may get; those with equal next share one message."""
+        """Send appends to the followers; those with the same next index share a message."""
         base = self._log.base_index
         window = self._config.inflight_appends_max
         learners, commit = self._learners, self._log.commit
         if learners.names:
             learners.release(commit, self._now)
-        # By the first and the last entry that they may get.
+        # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[Progress]] = {}
         for p in self._followers:
             last = self._log.last_index
@@ -309,15 +309,15 @@ class Replication(Following):
                 continue
             end = self._send_append(first, last, group)
             for p in group:
-                # A group that went ahead may meet one that was there already.
+                # A group that advanced may merge with another group at the same index.
                 if p.flow is _REPLICATE and end < last and len(p.inflight) < window:
                     groups.setdefault((p.next, last), []).append(p)
 
     def _on_compacted(self, group: list[Progress]) -> None:
-        """Hear that followers need entries that are no more in memory."""
+        """Handle followers that need entries that are no longer in memory."""
 
     def _send_append(self, first: int, last: int, group: list[Progress]) -> int:
-        """Send a group as many of `first`..`last` as fit in one append; returns its end."""
+        """Send a group as much of `first`..`last` as fits in one append; return its last index."""
         log = self._log
         entries = log.slice(first, min(last, first - 1 + self._entries_max))
         room = self._append_room
@@ -336,10 +336,10 @@ class Replication(Following):
             p.sent_at = self._now
         return end
 
-    # -- answers ------------------------------------------------------------------------------
+    # -- responses ---------------------------------------------------------------------------------
 
     def _answering(self, term: int, follower: str, index: int) -> Progress | None:
-        """Return the progress of a follower whose answer counts, else count the drop."""
+        """Return the follower's progress if its response is valid; otherwise count a drop."""
         p = self._progress.get(follower)
         if p is not None and term == self._term:
             if 0 <= index <= self._log.last_index:
@@ -369,9 +369,9 @@ class Replication(Following):
             hint = message.hint_index
             guess = hint + 1
             if hint >= log.base_index:
-                # Else no entry that could match is here: no need to look for it.
+                # Search only from the base on; earlier entries are not in memory.
                 guess = log.last_index_of_term(hint, message.hint_term) + 1
-            # Logs with an entry in common are equal up to it (Log Matching, paper 5.3).
+            # Logs that share an entry are identical up to it (Log Matching, paper 5.3).
             gap = hint > 0 and log.term(hint) == message.hint_term
             if p.rejected(index, guess, gap):
                 self._flush = self._dirty = True
@@ -380,11 +380,11 @@ class Replication(Following):
 
     def _note_loss(self, p: Progress, token: str, round_: int = 0) -> bool:
         """
-        Take note that a follower has lost its log, or is well again; see `Changes`.
+        Record that a follower lost its log or has recovered; see `Changes`.
 
-        :param token: what its answer says now.
-        :param round_: heartbeat round that it answers; 0: none.
-        :returns: whether the answer is about the log that it has now.
+        :param token: loss token in the response.
+        :param round_: heartbeat round being answered; 0 if there is none.
+        :returns: whether the response refers to the follower's current log.
         """
         if token:
             if robot_of(token) != p.robot or len(token) > TOKEN_BYTES_MAX:
@@ -393,7 +393,7 @@ class Replication(Following):
             p.lost_log(token, self._round)
             self._flush = self._dirty = True
         elif round_ > p.lost_round:
-            # It answers what was asked after it had said that it was lost.
+            # This answers a heartbeat that was sent after the loss was reported.
             p.lost = ''
         else:
             self._drop(Drop.STALE)
@@ -436,10 +436,10 @@ class Replication(Following):
         self._on_round_answered()
 
     def _reports_gap(self, p: Progress, match: int) -> bool:
-        """Return whether an unsolicited answer of a learner shows that appends were lost."""
+        """Return whether a learner's unsolicited response shows that appends were lost."""
         if p.robot not in self._learners.names or p.flow is not _REPLICATE:
             return False
         return 0 < match == p.match < p.next - 1 and not self._delayed(p)
 
     def _on_round_answered(self) -> None:
-        """Hear that a follower answered a heartbeat round."""
+        """Handle a follower's response to a heartbeat round."""

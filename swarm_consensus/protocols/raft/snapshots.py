@@ -1,17 +1,17 @@
 """
-Fourth floor: the state in place of the log, kept here and sent to who was away for long (thesis 5).
+Snapshot layer: log compaction and state transfer to lagging robots (thesis 5).
 
-The caller hands in its state at an entry that it has applied; the log up to there may then go. A
-follower that needs what is gone is sent the state in pieces, to be installed when all have come.
-A snapshot that is being sent is sent to its end although there is a newer one, as long as the log
-in memory goes on from it: a robot on a slow link would else never get to the end of any.
+The caller provides its state at an applied entry, and the log up to there can be discarded. A
+follower that needs discarded entries receives the state in chunks and installs it when complete. A
+transfer continues even if a newer snapshot exists, as long as the in-memory log follows on from it;
+otherwise a robot on a slow link would never finish one.
 
-The pieces travel in the lowest class of traffic, so entries and heartbeats overtake them, and what
-a follower needs may reach it on another way meanwhile. Whatever it accepts ends the sending. They
-leave with the ticks: followers whose answers come within a tick stay together and share them all.
+Chunks have the lowest traffic priority, so entries and heartbeats overtake them, and a follower may
+catch up by other means. Any acceptance from the follower ends the transfer. Chunks are sent on
+ticks, so followers that respond within the same tick share them.
 
-The snapshot of a leader that went on from an older copy of a disk (election.py) can begin behind
-the end of a log that it contradicts. Only who knows what states mean can see that: the caller.
+If a leader continued from an old disk copy (election.py), its snapshot can lie beyond the end of a
+log that it contradicts. Only the caller can detect this, because it understands the state.
 """
 
 from __future__ import annotations
@@ -39,18 +39,17 @@ from swarm_consensus.protocols.raft.status import Drop
 
 class Snapshots(Replication):
     """
-    Snapshots, one's own and those on their way.
+    Layer for local snapshots and snapshot transfers.
 
-    :ivar continues: of the caller: takes the committed entries that were not handed out yet and a
-        leader's snapshot; returns whether that can be of the same log, further on.
-    :ivar _refused: digest of a snapshot that was not, and so is not installed.
-    :ivar _install: a leader's snapshot that waits to be handed out.
-    :ivar _source: leader: the snapshot that followers are being sent, all the same one; None where
-        nobody is.
-    :ivar _pieces_due: leader: with the next tick there may be pieces to send; `_pieces_now`: it has
-        come.
-    :ivar _incoming: follower: the snapshot that it is being sent.
-    :ivar _pieces_ack: follower: answer that is due, how much of `_incoming` has come.
+    :ivar continues: caller-provided check that takes the undelivered committed entries and a
+        leader's snapshot, and returns whether the snapshot can continue the same log.
+    :ivar _refused: digest of a snapshot that failed `continues` and is not installed.
+    :ivar _install: a leader's snapshot that is awaiting delivery to the caller.
+    :ivar _source: at the leader, the one snapshot being sent to followers; None if there is none.
+    :ivar _pieces_due: at the leader, whether chunks may be due at the next tick; `_pieces_now` is
+        set at that tick.
+    :ivar _incoming: at a follower, the snapshot being received.
+    :ivar _pieces_ack: at a follower, the pending progress response for `_incoming`.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -89,10 +88,10 @@ class Snapshots(Replication):
                 f'({self._config.snapshot_bytes_max}); raise it at every robot, or keep less state'
             )
 
-    # -- this robot's own -----------------------------------------------------------------------
+    # -- local snapshots ---------------------------------------------------------------------------
 
     def _compact(self, index: int, data: bytes) -> None:
-        """Let the state after the entry at `index` stand in place of the log up to there."""
+        """Replace the log up to `index` with the state at that entry."""
         self._check_size(len(data))
         log = self._log
         if index > log.handed:
@@ -103,7 +102,7 @@ class Snapshots(Replication):
             return
         if index < log.snapshot_index:
             if self._install is not None:
-                # A leader's newer one stands here already, and the caller does not know yet.
+                # A leader's newer snapshot is installed but has not reached the caller yet.
                 return
             raise InvariantError(
                 'a snapshot is not older than the one before',
@@ -114,17 +113,17 @@ class Snapshots(Replication):
         log.compact(Snapshot(mark, data), self._first_to_keep(index))
         self._memberships.compact(index)
         self._dirty = True
-        # What is being sent may not do any more.
+        # The snapshot being sent may now be too old.
         self._pieces_due = self._source is not None
 
     def _first_to_keep(self, index: int) -> int:
-        """Return from where on entries stay in memory, for a snapshot at `index`."""
+        """Return the first entry to keep in memory after a snapshot at `index`."""
         trailing = self._config.trailing_entries
         first = index + 1 - trailing
         source = self._source
         if source is None or not any(self._is_receiving(p) for p in self._followers):
             return first
-        # Else the followers would need another snapshot after this one, and so on.
+        # Keep the entries after the snapshot being sent, or its receivers would need another one.
         return max(min(first, source.index + 1), index + 1 - TRAILING_FACTOR_SENDING * trailing)
 
     def _is_receiving(self, p: Progress) -> bool:
@@ -137,12 +136,12 @@ class Snapshots(Replication):
         self._pieces_due = True
 
     def _point_at_source(self, group: list[Progress]) -> Source:
-        """Have followers be sent the one that is being sent, or the latest if that would not do."""
+        """Assign followers the snapshot being sent, or the latest if that one is too old."""
         source, snapshot = self._source, self._log.snapshot
         if source is None or source.index < self._log.base_index:
             if snapshot is None:
                 raise InvariantError('what is no more in the log is under a snapshot')
-            # The log in memory does not go on from the older one.
+            # The in-memory log no longer follows on from the older snapshot.
             source = self._source = Source(snapshot)
         for p in group:
             if p.flow is not Flow.SNAPSHOT or p.outgoing is None or p.outgoing.source is not source:
@@ -156,7 +155,7 @@ class Snapshots(Replication):
             self._pieces_now = self._dirty = True
 
     def _flush_pieces_leader(self) -> None:
-        """Send what there is to send of a snapshot on its way, or see that it is needed no more."""
+        """Send the pending snapshot chunks, or release the snapshot if it has no receivers."""
         self._pieces_now = False
         receivers = self._receivers()
         if receivers:
@@ -165,7 +164,7 @@ class Snapshots(Replication):
             self._source = None
 
     def _receivers(self) -> list[Progress]:
-        """Return who is being sent a snapshot; what the others were sent is forgotten."""
+        """Return the followers receiving a snapshot, and clear the others' transfer state."""
         receivers = []
         for p in self._followers:
             if p.flow is Flow.SNAPSHOT:
@@ -175,7 +174,7 @@ class Snapshots(Replication):
         return receivers
 
     def _send_pieces(self, source: Source, receivers: list[Progress]) -> None:
-        """Send each follower what its window allows; those at the same place share a piece."""
+        """Fill each follower's window; followers at the same offset share a chunk."""
         size = self._config.snapshot_chunk_bytes
         groups: dict[int, list[Progress]] = {}
         while True:
@@ -227,7 +226,7 @@ class Snapshots(Replication):
     def _on_heartbeat_reply(self, message: HeartbeatReply) -> None:
         super()._on_heartbeat_reply(message)
         if self._source is not None:
-            # It may have shown that pieces were lost, or that nobody needs any more of them.
+            # The reply may show that chunks were lost or are no longer needed.
             self._pieces_due = True
 
     # -- receiving ------------------------------------------------------------------------------
@@ -248,11 +247,11 @@ class Snapshots(Replication):
             return
         self._dirty = True
         if index <= log.commit or log.term(index) == message.index_term:
-            # It is here already; what a leader has under a snapshot is committed.
+            # The log already has this entry, and a leader's snapshot implies that it is committed.
             self._incoming = None
             self._reach(index)
         elif index <= self._matched:
-            # This very leader had the log otherwise.
+            # This contradicts entries already matched with the same leader.
             self._drop(Drop.MALFORMED)
         elif message.size > self._config.snapshot_bytes_max:
             self._drop(Drop.TOO_LARGE)
@@ -260,7 +259,7 @@ class Snapshots(Replication):
             self._take_piece(message)
 
     def _is_sane(self, message: SnapshotChunk) -> bool:
-        """Return whether an honest leader could have sent this; counts the drop if not."""
+        """Return whether the chunk is well-formed; count a drop if not."""
         if not 0 < message.index <= NUMBER_MAX or not 0 <= message.size <= NUMBER_MAX:
             self._drop(Drop.OUT_OF_RANGE)
             return False
@@ -276,7 +275,7 @@ class Snapshots(Replication):
         return False
 
     def _reach(self, index: int) -> None:
-        """Commit up to `index`, where this log is known to be the leader's, and tell it."""
+        """Commit up to `index`, which is known to match the leader's log, and acknowledge it."""
         commit = self._log.commit
         self._matched = max(self._matched, index, commit)
         self._leader_commit = max(self._leader_commit, index)
@@ -288,7 +287,7 @@ class Snapshots(Replication):
         if incoming is None or not incoming.same(message):
             newer = incoming is None or message.term > incoming.term
             if not newer and incoming is not None and message.index <= incoming.mark.index:
-                # Of one that this leader does not send any more; or no leader sends it.
+                # The chunk belongs to a snapshot that is no longer being sent.
                 self._drop(Drop.STALE)
                 return
             if not is_sound(message.membership):
@@ -318,7 +317,7 @@ class Snapshots(Replication):
         )
 
     def _install_snapshot(self, snapshot: Snapshot) -> None:
-        """Put a leader's snapshot in place of the log."""
+        """Replace the log with a leader's snapshot."""
         mark = snapshot.mark
         self._log.install(snapshot)
         self._memberships.reset(mark.index, mark.membership)
@@ -328,17 +327,17 @@ class Snapshots(Replication):
         self._reach(mark.index)
 
     def _on_installed(self, index: int) -> None:
-        """Hear that the log up to `index` is gone, and what was committed was not seen."""
+        """Handle a snapshot install that skipped the committed entries up to `index`."""
 
     def _take_install(self) -> Snapshot | None:
-        """Return the snapshot that is to replace the caller's state, once."""
+        """Return and clear the snapshot that must replace the caller's state."""
         install, self._install = self._install, None
         return install
 
     def _flush_pieces_follower(self) -> None:
-        """Answer once for all the pieces that came."""
+        """Send one response for all received chunks."""
         if self._incoming is not None and self._incoming.mark.index <= self._log.commit:
-            # The entries came by themselves.
+            # The follower caught up through appends instead.
             self._incoming = self._pieces_ack = None
         if self._pieces_ack is not None:
             self._send_after.append(Send((self._leader,), self._pieces_ack))

@@ -1,4 +1,4 @@
-"""How Raft stands at one robot, for diagnostics: a value copied out, never a live view."""
+"""Raft status of one robot for diagnostics, as a copy rather than a live view."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from swarm_consensus.protocols.values import value
 
 
 class Role(IntEnum):
-    """The role of a robot in its term; the numbers are those of msg/SwarmStatus.msg."""
+    """A robot's role in its term; the values match msg/SwarmStatus.msg."""
 
     FOLLOWER = 1
     PRE_CANDIDATE = 2
@@ -19,35 +19,35 @@ class Role(IntEnum):
 
 
 class Drop(Enum):
-    """Why a message of a peer was dropped."""
+    """Reason for dropping a peer's message."""
 
     STRANGER = 'stranger'  # the sender is not a member
-    OWN_NAME = 'own_name'  # the sender bears this robot's name
-    STALE = 'stale'  # late: of a term, a campaign or a question that is over
+    OWN_NAME = 'own_name'  # the sender uses this robot's name
+    STALE = 'stale'  # belongs to a finished term, campaign or request
     OUT_OF_RANGE = 'out_of_range'  # a number that no honest robot sends
-    MALFORMED = 'malformed'  # entries with gaps, falling terms, lists that do not fit
-    SECOND_LEADER = 'second_leader'  # another leader in a term that has one
-    BELOW_COMMIT = 'below_commit'  # would overwrite what is committed
-    UNASKED = 'unasked'  # an answer to nothing that was asked, or for another role
-    LEADER_HEARD = 'leader_heard'  # a vote request while the leader is heard
-    TOO_LARGE = 'too_large'  # a snapshot above snapshot_bytes_max
-    OVERLOADED = 'overloaded'  # more than this robot takes on at once
+    MALFORMED = 'malformed'  # entries with gaps, decreasing terms or mismatched lists
+    SECOND_LEADER = 'second_leader'  # a second leader in the same term
+    BELOW_COMMIT = 'below_commit'  # would overwrite committed entries
+    UNASKED = 'unasked'  # an unsolicited response, or a message for another role
+    LEADER_HEARD = 'leader_heard'  # a vote request while in contact with the leader
+    TOO_LARGE = 'too_large'  # a snapshot larger than snapshot_bytes_max
+    OVERLOADED = 'overloaded'  # exceeds this robot's concurrency limits
 
 
 @value
 class Contradiction:
     """
-    A leader's log holds another entry than this robot's, at a place that is committed here.
+    A conflict between a leader's log and a locally committed entry.
 
-    No crash does that. A disk forgot what it had acknowledged, as one does that was put back to an
-    older copy, and others went on from there: what was committed has two continuations. Neither is
-    overwritten; a robot follows no leader of the other one.
+    A crash cannot cause this. It means that a disk lost acknowledged data, for example by being
+    restored from an older copy, and that robots continued from there, so the committed log has
+    diverged. Neither branch is overwritten; a robot never follows a leader of the other branch.
 
     :param robot: the leader.
-    :param index: place in the log.
-    :param term: of the entry here; 0 where there is none in the log.
-    :param other_term: of the leader's entry; 0 where that is under a snapshot, which differs in
-        something that came of the entries up to `index`.
+    :param index: log index of the conflict.
+    :param term: term of the local entry; 0 if it is not in the log.
+    :param other_term: term of the leader's entry; 0 if it is covered by a snapshot that conflicts
+        with the entries up to `index`.
     """
 
     robot: str
@@ -59,31 +59,32 @@ class Contradiction:
 @value
 class RaftStatus:
     """
-    How Raft stands at one robot.
+    Raft status of one robot.
 
-    :param robot: this robot.
-    :param role: its role.
-    :param leader: leader of the term; '' for none known.
+    :param robot: name of this robot.
+    :param role: current role.
+    :param leader: leader of the current term; '' if unknown.
     :param term: latest term seen.
-    :param vote: who got this robot's vote in that term; '' for none.
+    :param vote: robot that this robot voted for in that term; '' if there is none.
     :param commit_index: last entry known to be committed.
-    :param first_index: first entry of the log in memory here.
-    :param snapshot_index: last entry that this robot's latest snapshot covers; 0 for none.
-    :param last_index: end of the log here.
-    :param persisted_index: end of the durable log here.
-    :param has_quorum: in contact with a quorum: leads with one, or hears a leader.
+    :param first_index: first log entry in memory.
+    :param snapshot_index: last entry covered by the latest snapshot; 0 if there is none.
+    :param last_index: last index of the local log.
+    :param persisted_index: last durable index of the local log.
+    :param has_quorum: whether this robot leads with a quorum or is in contact with a leader.
     :param quorum_size: voters needed to commit (of the larger half while joint).
-    :param membership: who holds the log.
-    :param match: at the leader: log known to be durable at each robot; else empty.
-    :param proposals: proposals of this robot under way.
-    :param reads: reads of this robot under way.
-    :param transfer: robot that this one is handing its leadership to, so that proposals wait; ''
-        for none.
-    :param drops: messages of peers that were dropped since start, by reason; only those above 0.
-    :param changing: a change of membership is under way, or, at the leader, not possible yet.
-    :param lost: token of the loss of this robot's log; '' for none (HardState.lost).
-    :param contradictions: of each leader whose log contradicts what is committed here, the latest.
-    :param outside: a robot that holds the log while this one has no place in it; '' for none.
+    :param membership: current membership.
+    :param match: at the leader, each robot's last known durable index; empty otherwise.
+    :param proposals: number of pending local proposals.
+    :param reads: number of pending local reads.
+    :param transfer: target of the leadership transfer that is blocking proposals; '' if there is
+        none.
+    :param drops: number of peer messages dropped since startup, by reason; omits zero counts.
+    :param changing: whether a membership change is in progress or, at the leader, not yet possible.
+    :param lost: token for the loss of this robot's log (HardState.lost); '' if there is none.
+    :param contradictions: latest contradiction of each leader whose log conflicts with the local
+        committed log.
+    :param outside: a robot that holds a log excluding this robot; '' if there is none.
     """
 
     robot: str

@@ -1,16 +1,16 @@
 """
-Fifth floor: leadership goes from this robot to another one (thesis 3.10).
+Transfer layer: hands leadership to another robot (thesis 3.10).
 
-The leader stops taking in proposals, lets the target's log come up to its own, and tells the
-target to campaign at once, which voters answer although they hear a leader. What the target has
-not reached within an election timeout is aborted: the leader takes in proposals again. Until the
-target is elected, the leader leads: it replicates, commits and serves reads.
+The leader stops accepting proposals, brings the target's log up to date and asks it to campaign
+immediately. Voters respond even while in contact with a leader. If the transfer takes longer than
+an election timeout, it is aborted and proposals resume. Until the target is elected, the leader
+still replicates, commits and serves reads.
 
-The word to campaign may be lost, so it is repeated with each heartbeat. One that arrives when the
-target has campaigned is of an older term and changes nothing.
+TimeoutNow may be lost, so it is repeated with each heartbeat. A copy that arrives after the target
+has campaigned has an older term and is ignored.
 
-A leader does this by itself, too, for a voter of higher rank that has all that is committed,
-unless whoever drives the machine knows that the others would not reach that robot.
+A leader also transfers automatically to a higher-priority voter that has all committed entries,
+unless the caller knows that the others cannot reach that robot.
 """
 
 from __future__ import annotations
@@ -35,19 +35,19 @@ from swarm_consensus.protocols.raft.status import Drop, Role
 
 class Transfer(Snapshots):
     """
-    A transfer on its way, one at a time.
+    Layer that runs leadership transfers, one at a time.
 
-    :ivar _target: robot that is to lead; '' for none. It stays when this robot stops leading,
-        until it is known who leads, so that whoever asked hears how it ended.
-    :ivar _asked: somebody asked for this transfer; else it is for the target's rank.
-    :ivar _transferring: leader: a transfer is under way, so no proposal is taken in.
+    :ivar _target: intended leader; '' if there is none. It is kept after stepping down until the
+        new leader is known, so that the outcome can be reported.
+    :ivar _asked: whether the transfer was requested, rather than triggered by priority.
+    :ivar _transferring: at the leader, whether a transfer is in progress and blocks proposals.
     :ivar _transfer_due: tick at which the transfer ends as TIMEOUT.
-    :ivar _urged_at: tick when the target was last told to campaign.
-    :ivar _urged: leader: somebody was told so in this term, be the transfer aborted since: the word
-        may be late, and voters answer although they hear this leader.
-    :ivar _handover_at: leader: tick from which it may hand over to a higher rank, and
-        `_handover_timeouts` the election timeouts from one attempt to the next.
-    :ivar _may_succeed: whether a voter may be handed leadership for its rank.
+    :ivar _urged_at: tick at which TimeoutNow was last sent.
+    :ivar _urged: whether this leader sent a TimeoutNow in this term. It stays set after an abort,
+        because the message may arrive late and still trigger an election.
+    :ivar _handover_at: at the leader, the earliest tick for a priority handover;
+        `_handover_timeouts` is the number of election timeouts between attempts.
+    :ivar _may_succeed: callback that approves a priority handover to a voter.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -68,7 +68,7 @@ class Transfer(Snapshots):
 
     def _on_new_term(self) -> None:
         if self._transferring:
-            # This robot leads no more; whether the target does will be seen.
+            # This robot stepped down; wait to see whether the target is elected.
             self._transferring = False
             self._transfer_due = self._now + self._config.election_ticks
         self._urged = False
@@ -83,7 +83,7 @@ class Transfer(Snapshots):
     # -- at the leader --------------------------------------------------------------------------
 
     def _transfer(self, target: str) -> None:
-        """Begin to hand over, or say why not."""
+        """Start a transfer, or report why it is not possible."""
         self._dirty = True
         if self._role is not Role.LEADER:
             self._transfer_results.append(TransferResult(target, TransferEnd.NOT_LEADER))
@@ -102,7 +102,7 @@ class Transfer(Snapshots):
             self._end_transfer(TransferEnd.DONE)
 
     def _can_lead(self, target: str) -> bool:
-        """Return whether a robot is a voter that has its log."""
+        """Return whether a robot is a voter that has not lost its log."""
         p = self._progress.get(target)
         return any(target in half for half in halves(self._membership)) and not (p and p.lost)
 
@@ -116,7 +116,7 @@ class Transfer(Snapshots):
         return noted
 
     def _check_target(self) -> None:
-        """End a transfer whose target can lead no more."""
+        """Abort the transfer if its target can no longer lead."""
         if self._transferring and not self._can_lead(self._target):
             self._end_transfer(TransferEnd.NO_TARGET)
 
@@ -128,7 +128,7 @@ class Transfer(Snapshots):
         self._urged_at = self._now - self._config.heartbeat_ticks
 
     def _best_target(self) -> str:
-        """Return the voter that needs least to lead, among those that are there; '' for none."""
+        """Return the most up-to-date reachable voter, or '' if there is none."""
         fit = self._heard_voters()
         return max(fit, key=lambda p: (p.match, p.priority)).robot if fit else ''
 
@@ -137,7 +137,7 @@ class Transfer(Snapshots):
         return [p for p in self._followers if p.heard > since and self._can_lead(p.robot)]
 
     def _heirs(self) -> list[Progress]:
-        """Return the voters that could lead at once: they are heard and have what is committed."""
+        """Return the reachable voters that have all committed entries."""
         commit = self._log.commit
         if commit < self._term_start:
             return []
@@ -153,13 +153,12 @@ class Transfer(Snapshots):
 
     def _tick_leader(self) -> None:
         super()._tick_leader()
-        # With the heartbeat only: that is when followers say how they stand, and something is
-        # sent anyway.
+        # Check only at heartbeats, when followers report their state and traffic is due anyway.
         if self._beat and self._now >= self._handover_at and not self._transferring:
             self._hand_over_by_rank()
 
     def _hand_over_by_rank(self) -> None:
-        """Begin to hand over to the voter of the highest rank above this robot's, if one is fit."""
+        """Start a transfer to the eligible voter with the highest priority above this robot's."""
         fit = [p for p in self._heirs() if p.priority > self._config.priority]
         fit.sort(key=lambda p: (p.priority, p.match), reverse=True)
         heir = next((p.robot for p in fit if self._may_succeed(p.robot)), '')
@@ -172,7 +171,7 @@ class Transfer(Snapshots):
         self._transfer_results.append(TransferResult(self._target, end, self._asked))
         self._target = ''
         self._transferring = False
-        # Proposals that waited can go on.
+        # Held proposals can now proceed.
         self._dirty = True
 
     def _tick_transfer(self) -> None:
@@ -191,7 +190,7 @@ class Transfer(Snapshots):
             self._urge()
 
     def _urge(self) -> None:
-        """Tell the target to campaign, if its log is as long as this robot's."""
+        """Send TimeoutNow to the target once its log has caught up."""
         p = self._progress.get(self._target)
         if p is None or p.match < self._log.last_index:
             return
@@ -208,5 +207,5 @@ class Transfer(Snapshots):
         if not self._may_campaign:
             self._drop(Drop.UNASKED)
             return
-        # No pre-vote: the leader itself vouches that this robot can win.
+        # Skip the pre-vote: the leader has verified that this robot can win.
         self._campaign(pre=False, transfer=True)

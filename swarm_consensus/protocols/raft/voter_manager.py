@@ -1,22 +1,21 @@
 """
-Floor of automatic care: the leader keeps the voters that the swarm needs (config.voters_max).
+Layer in which the leader automatically maintains the voters (config.voters_max).
 
-One change at a time, the most pressing first:
+It makes one change at a time, most urgent first:
 
-1. A robot that lost its log is made a learner, so that it can come back. A learner takes its
-   place if there is a fit one.
-2. Voters beyond voters_max become learners; those that are silent or rank lowest go first.
-3. A voter that is silent for replace_ticks changes places with the fittest learner.
-4. Where voters are fewer than voters_max, learners are promoted, to an odd number of voters only: a
-   second or a fourth voter survives no failure more than one or three do, and each commit would
-   wait for one robot more.
+1. A robot that lost its log is demoted to learner so that it can recover. An eligible learner
+   replaces it, if there is one.
+2. Voters beyond voters_max are demoted, silent and low-priority ones first.
+3. A voter that is silent for replace_ticks is swapped with the best learner.
+4. With fewer than voters_max voters, learners are promoted, but only to an odd total: a second or
+   fourth voter adds no fault tolerance and makes each commit wait for one more robot.
 
-What would leave less than a majority of live voters is not done. A silent voter without a learner
-to take its place stays one: with fewer voters the others would survive no more.
+A change that would leave no live majority is skipped. A silent voter stays a voter if no learner
+can replace it, because removing it would not improve fault tolerance.
 
-Against robots that come and go: a learner is fit only if it was heard without a gap for as long as
-it takes to be given up, and of changes that no loss demands there is one in that time. A robot
-that flaps so becomes a learner once and stays one, for as long as others do better.
+To limit churn, a learner is eligible only after being continuously reachable for the replacement
+timeout, and at most one change per timeout is made, except for log losses. A flapping robot is thus
+demoted once and stays a learner while others are more stable.
 """
 
 from __future__ import annotations
@@ -35,15 +34,15 @@ from swarm_consensus.protocols.values import value
 @value
 class Health:
     """
-    A member in the eyes of the leader.
+    The leader's view of a member's health.
 
-    :param robot: its name.
-    :param match: how much of the log it has.
-    :param priority: its rank.
-    :param live: it was heard within an election timeout, and has not lost its log.
-    :param silent: it was not heard for replace_ticks.
-    :param lost: it lost its log, and no membership has dealt with that.
-    :param fit: it can be promoted: heard without a gap for replace_ticks, and not behind.
+    :param robot: name of the member.
+    :param match: last log index that the member has.
+    :param priority: the member's leader priority.
+    :param live: whether it responded within an election timeout and has not lost its log.
+    :param silent: whether it has been silent for replace_ticks.
+    :param lost: whether it lost its log and has not been readmitted.
+    :param fit: whether it can be promoted: continuously reachable for replace_ticks and caught up.
     """
 
     robot: str
@@ -63,11 +62,11 @@ def plan(
     lost_only: bool,
 ) -> tuple[tuple[str, ...], tuple[str, ...]] | None:
     """
-    Return voters and learners of the most pressing change, or None where there is none.
+    Return the voters and learners of the most urgent change, or None if none is needed.
 
-    :param membership: in force, not joint.
-    :param healths: of each member.
-    :param lost_only: only what a lost log demands.
+    :param membership: the current membership, which must not be joint.
+    :param healths: health of each member.
+    :param lost_only: whether to consider only changes required by a lost log.
     """
     voters, learners = membership.voters, membership.learners
     fit = [healths[name] for name in learners if healths[name].fit]
@@ -95,7 +94,7 @@ def plan(
 
 
 def _without(voters: tuple[str, ...], gone: str, fit: list[Health]) -> list[str]:
-    """Return the voters without one, and with the fittest learner in its place."""
+    """Return the voters with `gone` replaced by the best eligible learner."""
     if gone not in voters:
         return list(voters)
     return [name for name in voters if name != gone] + [health.robot for health in fit[:1]]
@@ -111,11 +110,12 @@ def _best(voters: tuple[str, ...], healths: Mapping[str, Health], leader: str) -
 
 class VoterManager(Promises):
     """
-    Automatic care.
+    Layer for automatic voter management.
 
-    :ivar _care_at: leader: tick from which it may begin a change that no loss demands.
-    :ivar _care_commit: leader: what was committed one to two election timeouts ago: who has it is
-        not behind; `_care_commit_next` takes its place at `_care_mark_at`.
+    :ivar _care_at: at the leader, the earliest tick for a change that is not required by a log
+        loss.
+    :ivar _care_commit: at the leader, the commit index one to two election timeouts ago; a member
+        that has it counts as caught up. `_care_commit_next` replaces it at `_care_mark_at`.
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
@@ -127,7 +127,7 @@ class VoterManager(Promises):
 
     def _become_leader(self) -> None:
         super()._become_leader()
-        # By then it is known who answers.
+        # Wait two election timeouts to learn which members respond.
         self._care_at = self._now + 2 * self._config.election_ticks
         self._care_commit = self._care_commit_next = self._log.commit
         self._care_mark_at = self._now
@@ -138,7 +138,7 @@ class VoterManager(Promises):
             self._look_after()
 
     def _look_after(self) -> None:
-        """Note how the members do, and begin a change if one is needed and possible."""
+        """Update the members' health and start a change if one is needed and possible."""
         ticks = self._config.election_ticks
         for p in self._followers:
             if self._now - p.heard > self._patience(p):

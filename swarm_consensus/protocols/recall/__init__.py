@@ -1,4 +1,4 @@
-"""Questions to the memories of all robots."""
+"""Distributed queries over the memories of all robots."""
 
 from swarm_consensus.protocols.recall.effects import (
     Check,

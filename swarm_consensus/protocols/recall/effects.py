@@ -1,4 +1,4 @@
-"""What `TeamRecall` has others do, and its answers."""
+"""Effects and results of `TeamRecall`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.protocols.values import value
 
 @value
 class Send:
-    """A message to some robots."""
+    """A message and its recipients."""
 
     to: tuple[str, ...]
     message: Message
@@ -17,9 +17,9 @@ class Send:
 @value
 class Search:
     """
-    This robot's memories are to be searched; `searched` takes the result.
+    Request to search the local memories; pass the result to `searched`.
 
-    :param asker: who wants to know; what it may not know is left out.
+    :param asker: the requesting robot; memories that it may not see are omitted.
     """
 
     asker: str
@@ -29,7 +29,7 @@ class Search:
 
 @value
 class Fetch:
-    """Memories of this robot are to be read; `fetched` takes them."""
+    """Request to read local memories; pass them to `fetched`."""
 
     asker: str
     number: int
@@ -49,7 +49,7 @@ class Claim:
 
 @value
 class Check:
-    """Claims are to be scored again for a text; `checked` takes the robots that overstated."""
+    """Request to rescore claims; pass the robots that overstated to `checked`."""
 
     number: int
     text: str
@@ -59,10 +59,10 @@ class Check:
 @value
 class Recollection:
     """
-    A memory, and who has it.
+    A memory and the robots that have it.
 
-    :param robot: who has told it.
-    :param robots: all that remember the event, or the thing.
+    :param robot: robot that sent the memory.
+    :param robots: all robots that remember the event or object.
     """
 
     robot: str
@@ -74,12 +74,12 @@ class Recollection:
 @value
 class Findings:
     """
-    What a question has found.
+    Results of a question.
 
-    :param memories: the best first.
-    :param things: names that its steps lead to; without steps, what the memories are about.
-    :param truncated: a step reached the most things that it can take.
-    :param refusal: why it cannot be answered; '': it can.
+    :param memories: matching memories, best first.
+    :param things: names that the steps lead to or, without steps, the subjects of the memories.
+    :param truncated: whether a step reached its result limit.
+    :param refusal: reason why the question cannot be answered; '' if it can.
     """
 
     memories: tuple[Recollection, ...] = ()
@@ -91,14 +91,14 @@ class Findings:
 @value
 class Coverage:
     """
-    Who stands behind an answer. No robot is in two of the first four.
+    The robots that an answer covers. The first four fields are disjoint.
 
     :param answered: robots whose memories were searched.
-    :param skipped: robots that by their sketches know nothing of it.
-    :param silent: robots that did not answer, or not with all that was wanted of them.
-    :param rejected: robots whose answer made no sense.
+    :param skipped: robots whose sketches rule out a match.
+    :param silent: robots that did not respond, or responded incompletely.
+    :param rejected: robots whose response was invalid.
     :param by_words: robots that had no language model.
-    :param sketch_age_ticks: since the oldest sketch that was relied on was confirmed.
+    :param sketch_age_ticks: time since the oldest sketch used was last confirmed.
     """
 
     answered: tuple[str, ...] = ()
@@ -111,7 +111,7 @@ class Coverage:
 
 @value
 class Recalled:
-    """The answer to the question that was asked with a key."""
+    """The answer to the question identified by `key`."""
 
     key: int
     findings: Findings

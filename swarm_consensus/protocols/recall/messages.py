@@ -1,4 +1,4 @@
-"""What a robot remembers, what can be asked of it, and what robots say to each other for that."""
+"""Memories, queries and the messages of the recall protocol."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ KINDS_MAX = 32
 RELATIONS_MAX = 16
 PICTURE_BYTES_MAX = 8_000
 SKETCH_BYTES_MAX = 4_096
-# The last time that a ROS message can carry.
+# Latest time that a ROS message can represent.
 TIME_NS_MAX = 2**31 * 1_000_000_000 - 1
-# A score of 1 on the wire.
+# Wire value of a score of 1.
 SCORE = 10_000
-# Scores that differ by less count as equal: a quantized model gives one text several.
+# Scores closer than this are equal, because a quantized model scores the same text inconsistently.
 SCORE_TIE = 500
 
 OBJECT_KIND = 'object'
@@ -36,10 +36,10 @@ Probability = Annotated[float, Bounds(minimum=0, maximum=1)]
 @value
 class Relation:
     """
-    An edge of the graph, from what a memory is about to something else.
+    A graph edge from a memory's subject to a target.
 
     :param name: one of RELATIONS.
-    :param target: name of a thing or of a robot.
+    :param target: name of an object or robot.
     """
 
     name: Name
@@ -49,16 +49,16 @@ class Relation:
 @value
 class Memory:
     """
-    Something that a robot remembers.
+    One memory of a robot.
 
-    :param number: among the memories of that robot, from 1; 0 where it has left the robot.
-    :param kind: what it came from, such as `note`, `object`, `decision` or `task`.
-    :param time_ns: when it happened, ns since 1970.
-    :param place: x and y in the frame of the map, m; (): not known.
-    :param about: name of what it is about, such as an object or a task; '': it has none.
-    :param event: name of an event that other robots remember too; '': it is this robot's alone.
-    :param gone: it says that the thing is not there any more.
-    :param picture: JPEG; empty where there is none, or it was not asked for.
+    :param number: the robot's local memory number, from 1; 0 once sent to another robot.
+    :param kind: source of the memory, such as `note`, `object`, `decision` or `task`.
+    :param time_ns: time of the event, in ns since 1970.
+    :param place: x and y in the map frame, in m; () if unknown.
+    :param about: name of the subject, such as an object or task; '' if there is none.
+    :param event: name of an event that other robots also remember; '' if it is not shared.
+    :param gone: whether the memory records that the object is gone.
+    :param picture: JPEG image; empty if there is none or it was not requested.
     """
 
     number: int
@@ -78,41 +78,41 @@ class Memory:
             raise ValueError('a place is x and y')
 
     def targets(self, relation: str) -> list[str]:
-        """Return where its relations of a name lead; '': of any name."""
+        """Return the targets of the named relation, or of all relations for ''."""
         return [each.target for each in self.relations if relation in ('', each.name)]
 
 
 class Grouping(IntEnum):
-    """Which memories count as one."""
+    """Rule for grouping memories into one result."""
 
-    # Those of one object of the map, unless the question names it.
+    # Group memories of the same map object, unless the question names it.
     OBJECTS = 0
-    # Those of one kind about one thing.
+    # Group memories with the same kind and subject.
     THINGS = 1
-    # At each robot, those whose relation has the same target.
+    # On each robot, group memories whose relation has the same target.
     TARGETS = 2
 
 
 @value
 class Query:
     """
-    What is looked for; all that is given must fit.
+    Search criteria; a memory must match all that are given.
 
-    :param text: what fits it best comes first; '': the newest comes first.
-    :param kinds: of the memories; (): all.
-    :param about: they are about one of these; (): anything.
-    :param near: x, y and a distance, m; (): anywhere, also where no place is known.
-    :param from_ns: not before, ns since 1970.
-    :param to_ns: not after; 0: until now.
-    :param count: most memories.
-    :param relation: they have a relation of this name.
-    :param targets: they have a relation that leads to one of these.
-    :param around: they are in one of these circles, each as `near`.
-    :param without: they are about none of these.
-    :param latest: of one kind about one thing only the newest counts, and only if it is not gone.
-    :param pictures: they come with their pictures.
-    :param audience: their names and places go into queries to these robots, () for all, so these
-        must be allowed to know them too; None: they go no further.
+    :param text: text to rank by; '' ranks the newest first.
+    :param kinds: memory kinds to match; () matches all.
+    :param about: subjects to match; () matches all.
+    :param near: x, y and radius in m; () matches any location, including unknown ones.
+    :param from_ns: earliest time, in ns since 1970.
+    :param to_ns: latest time; 0 means now.
+    :param count: maximum number of memories.
+    :param relation: name of a relation that the memory must have.
+    :param targets: names of which one must be the target of a relation.
+    :param around: circles in the format of `near`; the memory must lie in one of them.
+    :param without: subjects to exclude.
+    :param latest: match only the newest memory per kind and subject, and only if it is not gone.
+    :param pictures: whether to include images.
+    :param audience: robots that receive the resulting names and locations in follow-up queries and
+        so must also be allowed to see them; () for all, None if there is no follow-up.
     """
 
     text: Text = ''
@@ -138,16 +138,16 @@ class Query:
 
     @property
     def areas(self) -> list[tuple[Circle, ...]]:
-        """Return the areas in all of which a memory must be, each a union of circles."""
+        """Return the areas that must all contain a memory; each is a union of circles."""
         return [area for area in ((self.near,) if self.near else (), self.around) if area]
 
 
 @value
 class RecallQuestion:
     """
-    A robot asks what the others remember.
+    Request to search another robot's memories.
 
-    :param number: of the question; no other one of that robot has it.
+    :param number: question number, unique per robot.
     """
 
     number: int
@@ -157,12 +157,12 @@ class RecallQuestion:
 @value
 class Found:
     """
-    A memory that fits a question.
+    A memory that matches a question.
 
-    :param number: of the memory; between robots, its place in the reply.
-    :param score: how well it fits; scores of different robots can be compared.
-    :param event: hash of the event or thing that other robots remember too; 0: there is none.
-    :param time_ns: when it happened, where it stands for a thing; else 0.
+    :param number: memory number or, between robots, its position in the reply.
+    :param score: match score, comparable across robots.
+    :param event: hash of the event or object that other robots also remember; 0 if there is none.
+    :param time_ns: time of the memory if it represents an object; otherwise 0.
     """
 
     number: int
@@ -174,11 +174,11 @@ class Found:
 @value
 class RecallReply:
     """
-    What a robot has found, without the memories themselves.
+    A robot's search results, without the memories themselves.
 
-    :param by_words: the robot had no language model and compared words.
-    :param found: the best first.
-    :param failed: the robot cannot read its memories.
+    :param by_words: whether the robot matched by keywords because it had no language model.
+    :param found: matches, best first.
+    :param failed: whether the robot failed to read its memories.
     """
 
     number: int
@@ -190,9 +190,9 @@ class RecallReply:
 @value
 class MemoriesWanted:
     """
-    A robot wants memories that were found for its question.
+    Request for memories that were found for a question.
 
-    :param numbers: of the memories.
+    :param numbers: numbers of the requested memories.
     """
 
     number: int
@@ -202,10 +202,10 @@ class MemoriesWanted:
 @value
 class MemoryNotification:
     """
-    A memory for a robot that wanted it.
+    A memory sent in response to MemoriesWanted.
 
-    :param number: of the question.
-    :param memory: None: it has been forgotten meanwhile.
+    :param number: number of the question.
+    :param memory: the memory, or None if it has since been forgotten.
     """
 
     number: int
@@ -216,11 +216,11 @@ class MemoryNotification:
 @value
 class Sketch:
     """
-    A summary of the memories that a robot lets another one know.
+    A summary of the memories that a robot shares with a peer.
 
     :param bits: Bloom filter of their keys (sketch.py).
-    :param until_ns: none is newer.
-    :param by_words: the robot has no language model, so it finds only words that it has.
+    :param until_ns: upper bound on the memories' timestamps.
+    :param by_words: whether the robot has no language model and matches only by keywords.
     """
 
     bits: Annotated[bytes, Bounds(length_max=SKETCH_BYTES_MAX)]
@@ -235,10 +235,10 @@ class Sketch:
 @value
 class SketchNotification:
     """
-    A robot replaces its sketch.
+    Notification that replaces a robot's sketch.
 
-    :param version: rises within a boot, from 1.
-    :param sketch: None: there is none, so the robot is to be asked.
+    :param version: version of the sketch, increasing from 1 within a boot.
+    :param sketch: the new sketch; None if there is none and the robot must be queried.
     """
 
     version: int
@@ -247,14 +247,14 @@ class SketchNotification:
 
 @value
 class SketchRenewal:
-    """A robot says that its sketch of this version still holds."""
+    """Confirmation that this version of the sender's sketch is still valid."""
 
     version: int
 
 
 @value
 class SketchAck:
-    """A robot says which version of the sketch of another one it has; 0: none."""
+    """Acknowledgement of the sketch version that the sender holds; 0 if it has none."""
 
     version: int
 
@@ -262,7 +262,7 @@ class SketchAck:
 SketchMessage = SketchNotification | SketchRenewal | SketchAck
 Message = RecallQuestion | RecallReply | MemoriesWanted | MemoryNotification | SketchMessage
 
-# In the order of their numbers on the wire.
+# Ordered by wire number.
 MESSAGE_TYPES = (
     *(RecallQuestion, RecallReply, MemoriesWanted, MemoryNotification),
     *(SketchNotification, SketchRenewal, SketchAck),

@@ -1,9 +1,9 @@
 """
-From a question to the queries that answer it, one after the other.
+Translation of a question into a sequence of queries.
 
-The graph is never put together in one place. For each step the names reached so far go to the
-robots, and each follows its own edges from there (a semi-join). So only memories that all
-these robots may know can lead on.
+The graph is never assembled in one place. Each step sends the names reached so far to the robots,
+and each robot follows its own edges (a semi-join). Only memories that all these robots may see can
+therefore feed the next step.
 """
 
 from __future__ import annotations
@@ -19,31 +19,31 @@ from swarm_consensus.protocols.recall.steps import INVERSES, Question, Step
 
 ResultT = TypeVar('ResultT')
 Names = tuple[str, ...]
-# Yields a query with the robots that it is for, () for all, and is sent what they have found.
+# Generator that yields a query and its robots (() for all) and receives their results.
 Queries = Generator[tuple[Query, Names], list[Recollection], ResultT]
-# Names that a step leads to, each with a memory that shows it.
+# Names that a step reaches, each with a supporting memory.
 Reached = list[tuple[str, Recollection]]
 
-# Where the place is known, whichever it is.
+# Circle that matches any known location.
 ANYWHERE = (0.0, 0.0, 1e12)
 SYMMETRIC = ('near', 'same_as')
-# To a language model object_17 means much the same as object_71.
+# Matches IDs, which a language model cannot tell apart (object_17, object_71).
 _ID = re.compile(r'\S+_\d+')
 
 
 class _UnknownStart(Exception):
-    """No robot remembers what a question starts from."""
+    """No robot remembers the question's starting point."""
 
 
 class Plan:
-    """The way to the answer of one question."""
+    """Query plan for one question."""
 
     def __init__(self, question: Question) -> None:
         self._question = question
         self._robots = question.robots
         self._truncated = False
         query = question.query
-        # What holds for the memories on the way, and not only for those at its end.
+        # Criteria that also apply to intermediate steps, not just the last one.
         self._on_the_way = Query(
             to_ns=query.to_ns if query.latest else 0,
             count=COUNT_MAX,
@@ -54,7 +54,7 @@ class Plan:
         )
 
     def run(self) -> Queries[Findings]:
-        """Ask what is needed, and return what was found."""
+        """Run the required queries and return the findings."""
         question, query = self._question, self._question.query
         if question.steps or query.latest:
             query = replace(query, audience=self._robots)
@@ -88,7 +88,7 @@ class Plan:
         return current[: query.count]
 
     def _current(self, found: list[Recollection], to_ns: int) -> Queries[list[Recollection]]:
-        """Leave out the memories of things of which another robot has a newer one."""
+        """Drop memories that are superseded by another robot's newer memory."""
         newest: dict[tuple[str, str], Recollection] = {}
         for kind in dict.fromkeys(each.memory.kind for each in found if each.memory.about):
             names = _names(_subjects(each for each in found if each.memory.kind == kind))
@@ -103,10 +103,10 @@ class Plan:
                 current.append(replace(each, robots=tuple(sorted({*each.robots, *last.robots}))))
         return current
 
-    # -- where to start ---------------------------------------------------------------------------
+    # -- starting point ----------------------------------------------------------------------------
 
     def _place_of(self, name: str) -> Queries[tuple[float, ...]]:
-        """Return where something was last: by its name, or by words for it."""
+        """Return an object's last location, given its name or a description."""
         text = f'"{name}"' if _ID.fullmatch(name) else name
         for query in (Query(about=(name,)), Query(text)):
             found = yield replace(query, near=ANYWHERE, count=1, audience=self._robots), ()
@@ -164,7 +164,7 @@ class Plan:
         return _each_once(sorted(reached, key=lambda each: -each[1].score))
 
     def _targets(self, relation: str, names: Names, query: Query) -> Queries[Reached]:
-        """Return where the relations of some things lead."""
+        """Return the targets of a relation from the named objects."""
         stated = replace(query, text='', near=(), about=names, targets=query.about)
         stated = replace(stated, relation=relation, grouping=Grouping.TARGETS, count=COUNT_MAX)
         found = yield from self._find(stated)
@@ -174,14 +174,14 @@ class Plan:
             for name in _among(each.memory.targets(relation), query.about)
         )
         if reached and (query.text or query.near):
-            # Words and places describe the targets, of which other memories tell.
+            # Text and location criteria apply to the targets, so query the targets' own memories.
             self._truncated |= len(reached) > COUNT_MAX
             described = replace(query, about=_names(reached)[:COUNT_MAX])
             return _subjects((yield from self._find(described)))
         return reached
 
     def _around(self, names: Names, query: Query) -> Queries[Reached]:
-        """Return what was near the last places of some things."""
+        """Return the objects near the last locations of the named objects."""
         where = replace(self._on_the_way, about=names, near=ANYWHERE, latest=False)
         placed = yield where, self._robots
         places = {each.memory.about: each.memory.place for each in reversed(placed)}
@@ -192,7 +192,7 @@ class Plan:
         return _subjects(found)
 
     def _in_time(self, after: bool, names: Names, query: Query) -> Queries[Reached]:
-        """Return what happened after, or before, the newest memory of some things."""
+        """Return the events after or before the newest memory of the named objects."""
         newest = yield replace(self._on_the_way, about=names, latest=False, count=1), self._robots
         if not newest:
             return []
@@ -217,7 +217,7 @@ def _among(names: Iterable[str], allowed: Names) -> Names:
 
 
 def _each_once(reached: Iterable[tuple[str, Recollection]]) -> Reached:
-    """Keep the first memory for each name, and all that are about nothing."""
+    """Keep the first memory for each name, and all memories without a subject."""
     first: dict[object, tuple[str, Recollection]] = {}
     for name, each in reached:
         first.setdefault(name or each, (name, each))

@@ -1,4 +1,4 @@
-"""Which of the memories that robots have found are the best of all, and which make no sense."""
+"""Global ranking and validation of the robots' search results."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from swarm_consensus.protocols.recall.messages import (
 )
 from swarm_consensus.protocols.values import value
 
-# Meaning gives up to 1, and words less than that.
+# Semantic similarity contributes up to 1, and keyword matching less than 1.
 SCORE_MAX = 2 * SCORE
 
 
 @value
 class Choice:
     """
-    One of the best memories of all.
+    A memory selected by the global ranking.
 
-    :param sources: robots that can tell it, each with its number there.
-    :param robots: all that remember the event, or the thing.
+    :param sources: robots that can provide the memory, each with its number for it.
+    :param robots: all robots that remember the event or object.
     """
 
     score: int
@@ -35,11 +35,11 @@ class Choice:
 
 def best(replies: Mapping[str, RecallReply], query: Query, first: str) -> list[Choice]:
     """
-    Return the memories that fit best of all that were found.
+    Return the best matches across all replies.
 
-    :param first: the robot that is asked first for what several remember.
+    :param first: robot to ask first for a memory that several robots have.
     """
-    # Scores by words say nothing beside those of a model: then places in the lists do.
+    # Keyword scores and model scores are not comparable, so merge the two lists by rank.
     lists: dict[bool, list[tuple[str, Found]]] = {}
     for robot in sorted(replies, key=lambda robot: (robot != first, robot)):
         reply = replies[robot]
@@ -59,7 +59,7 @@ def best(replies: Mapping[str, RecallReply], query: Query, first: str) -> list[C
 def _joined(
     group: list[tuple[str, Found]], query: Query, replies: Mapping[str, RecallReply]
 ) -> Choice:
-    """Return the newest of the best that robots remember of one event or thing."""
+    """Return the newest of the top-scoring memories of one event or object."""
     leader, top = group[0]
     good = [
         (robot, each)
@@ -78,7 +78,7 @@ def _joined(
 
 
 def is_sound(reply: RecallReply, query: Query) -> bool:
-    """Return whether a correct robot can have sent a reply."""
+    """Return whether a reply is well-formed for the query."""
     return len(reply.found) <= query.count and all(
         each.number == place and (not query.text or each.score <= SCORE_MAX)
         for place, each in enumerate(reply.found)
@@ -86,7 +86,7 @@ def is_sound(reply: RecallReply, query: Query) -> bool:
 
 
 def fits(memory: Memory, found: Found, query: Query) -> bool:
-    """Return whether a memory is what a reply has promised, but for how well its text fits."""
+    """Return whether a memory matches its reply and query, ignoring the text score."""
     targets = memory.targets(query.relation)
     return (
         query.from_ns <= memory.time_ns <= (query.to_ns or memory.time_ns)

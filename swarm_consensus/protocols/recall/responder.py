@@ -1,8 +1,8 @@
 """
-Answers the questions of other robots, and no more of them at a time than is fair.
+Responder for other robots' questions, with a per-robot concurrency limit.
 
-Memories leave under their place in a reply. Their own numbers would tell how many a robot keeps
-to itself.
+Memories are identified by their position in a reply, because their local numbers would reveal how
+many private memories a robot has.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from swarm_consensus.protocols.recall.messages import (
     RecallReply,
 )
 
-# Searches, and fetches, that are under way for one robot at a time.
+# Maximum number of concurrent searches, and of concurrent fetches, per robot.
 QUESTIONS_MAX = 8
-# Replies that are kept for one robot, which may want memories of them or ask again.
+# Maximum number of replies cached per robot, for later fetches and retries.
 REPLIES_MAX = 256
 
 
 @dataclass(slots=True)
 class _Reply:
-    """A reply as it was sent, and the numbers that its memories have here."""
+    """A sent reply and the local numbers of its memories."""
 
     message: RecallReply
     numbers: list[int]
@@ -38,9 +38,9 @@ class _Reply:
 @dataclass(slots=True)
 class _Asker:
     """
-    What is done for one robot, by the numbers of its questions.
+    Request state for one robot, by question number.
 
-    :ivar searching: whether it wants pictures.
+    :ivar searching: pending searches, each with whether images were requested.
     """
 
     searching: dict[int, bool] = field(default_factory=dict)
@@ -50,9 +50,9 @@ class _Asker:
 
 class Responder:
     """
-    One robot's answers to the others.
+    Handler of other robots' recall requests.
 
-    :param dropped: counts what is not taken in, by the reason.
+    :param dropped: counter of dropped messages, by reason.
     """
 
     def __init__(self, emit: Callable[[Effect], None], dropped: Counter[str]) -> None:
@@ -61,7 +61,7 @@ class Responder:
         self._askers: defaultdict[str, _Asker] = defaultdict(_Asker)
 
     def hear_question(self, robot: str, question: RecallQuestion) -> None:
-        """Have a question looked up, or repeat its reply."""
+        """Start a search for a question, or resend its cached reply."""
         asker, number = self._askers[robot], question.number
         if number in asker.replies:
             self._emit(Send((robot,), asker.replies[number].message))
@@ -73,7 +73,7 @@ class Responder:
             self._emit(Search(robot, number, question.query))
 
     def searched(self, robot: str, reply: RecallReply) -> None:
-        """Tell a robot what was found."""
+        """Send the search results to a robot."""
         asker = self._askers[robot]
         found = [replace(each, number=place) for place, each in enumerate(reply.found)]
         message = replace(reply, found=tuple(found))
@@ -85,7 +85,7 @@ class Responder:
         self._emit(Send((robot,), message))
 
     def hear_wanted(self, robot: str, wanted: MemoriesWanted) -> None:
-        """Have memories of a reply read."""
+        """Start reading the requested memories of a reply."""
         asker = self._askers[robot]
         reply = asker.replies.get(wanted.number)
         if reply is None or any(place >= len(reply.numbers) for place in wanted.numbers):

@@ -1,8 +1,8 @@
 """
 Sketches: Bloom filters (Bloom, 1970) of the kinds, names, relations, places and words of memories.
 
-A sketch may say that a robot knows what it does not, but never the opposite. So asking only the
-robots that may know changes no answer.
+A sketch has false positives but no false negatives, so querying only the robots that may match
+never changes an answer.
 """
 
 from __future__ import annotations
@@ -21,16 +21,16 @@ from swarm_consensus.protocols.recall.messages import (
 )
 from swarm_consensus.protocols.recall.words import Analyzer
 
-# Sides of the squares of three grids.
+# Cell sizes of the three grids.
 CELLS_M = (2, 16, 128)
 BYTES_MIN = 8
-# With four hashes, one absent key in 2,000 then seems present; an area takes dozens of keys.
+# With four hashes this gives 1 false positive in 2,000; an area needs dozens of keys.
 FILL_MAX = 0.15
 _ANY, _PLACED = 'any', 'placed'
 
 
 def memory_keys(memory: Memory) -> Iterator[str]:
-    """Yield the keys of a memory, but for its words."""
+    """Yield a memory's keys, except those for its words."""
     yield from (_ANY, f'kind/{memory.kind}', f'about/{memory.about}')
     for each in memory.relations:
         yield f'relation/{each.name}/{each.target}'
@@ -44,12 +44,12 @@ def memory_keys(memory: Memory) -> Iterator[str]:
 
 
 def stem_key(stem: str) -> str:
-    """Return the key of the stem of a word."""
+    """Return the key for a word stem."""
     return f'word/{stem}'
 
 
 def add_keys(bits: bytearray, keys: Iterable[str]) -> None:
-    """Put keys into a filter."""
+    """Add keys to a filter."""
     for key in keys:
         for bit in _bits(key, len(bits)):
             bits[bit >> 3] |= 1 << (bit & 7)
@@ -66,7 +66,7 @@ def _bits(key: str, size: int) -> list[int]:
 
 
 def folded(bits: bytearray) -> bytes:
-    """Return a filter of SKETCH_BYTES_MAX with its halves laid on each other while it is sparse."""
+    """Shrink a filter of SKETCH_BYTES_MAX by ORing its halves while it stays sparse."""
     size, number = SKETCH_BYTES_MAX, int.from_bytes(bits, 'little')
     while size > BYTES_MIN:
         half = 4 * size
@@ -81,9 +81,9 @@ def may_know(
     sketch: Sketch, query: Query, stems: Mapping[str, Sequence[str]], analyzer: Analyzer
 ) -> bool:
     """
-    Return whether a robot may have a memory that fits.
+    Return whether a robot may have a matching memory.
 
-    :param stems: of the words of the query; any robot may have a word that is not in here.
+    :param stems: stems of the query's words; a word that is missing here matches any robot.
     """
 
     def has_word(word: str) -> bool:
@@ -97,7 +97,7 @@ def may_know(
 
 
 def _conditions(query: Query) -> Iterator[Iterable[str]]:
-    """Yield groups of keys; a memory that fits has a key of each."""
+    """Yield groups of keys; a matching memory has a key from each group."""
     yield [f'kind/{kind}' for kind in query.kinds] or [_ANY]
     if query.about:
         yield [f'about/{name}' for name in query.about]
@@ -112,7 +112,7 @@ def _cells(circle: Circle) -> list[str]:
     side = next((side for side in CELLS_M if distance <= 3 * side), 0)
     if not side:
         return [_PLACED]
-    # What is on the rim must not be lost to rounding.
+    # Add a margin, so that rounding does not exclude points on the boundary.
     reach = distance + 1e-6
     columns, rows = (
         range(math.floor((middle - reach) / side), math.floor((middle + reach) / side) + 1)

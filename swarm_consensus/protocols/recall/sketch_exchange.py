@@ -1,8 +1,8 @@
 """
-Keeps the sketch of this robot current at the others, and holds theirs.
+Distribution of this robot's sketch and storage of its peers' sketches.
 
-A sketch is sent until it is acknowledged, and then renewed by its version. One that is not renewed
-is not used, so a robot that cannot withdraw its sketch is soon asked again.
+A sketch is resent until acknowledged, then renewed by version number. A sketch that is not renewed
+expires, so a robot that fails to withdraw its sketch is soon queried again.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ RESEND, RENEWAL, LIFETIME = 2, 100, 250
 
 @dataclass(slots=True)
 class _Given:
-    """What another robot is to have of this one."""
+    """Delivery state of this robot's sketch for one peer."""
 
     notification: SketchNotification
     due: int
@@ -36,7 +36,7 @@ class _Given:
 
 @dataclass(slots=True)
 class _Held:
-    """What this robot has of another one."""
+    """A sketch received from a peer."""
 
     incarnation: int
     notification: SketchNotification
@@ -45,9 +45,9 @@ class _Held:
 
 class SketchExchange:
     """
-    The sketches that one robot gives and holds; times are ticks.
+    The sketches that one robot sends and holds; times are in ticks.
 
-    :ivar stretch: factor for the renewal period and the lifetime, which grow with a large swarm.
+    :ivar stretch: factor that scales the renewal period and the lifetime in large swarms.
     """
 
     def __init__(self, repeat_ticks: int, emit: Callable[[Effect], None]) -> None:
@@ -59,24 +59,24 @@ class SketchExchange:
         self._held: dict[str, _Held] = {}
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance time by `ticks`."""
         self._now += ticks
 
     def publish(self, robots: Iterable[str], sketch: Sketch | None) -> None:
-        """Replace the sketch that some robots have of this one; None withdraws it."""
+        """Replace this robot's sketch at the given robots; None withdraws it."""
         for robot in robots:
-            # Counted for each robot, or it would learn when something changes for others.
+            # Versions are per robot, so that they do not reveal changes meant for other robots.
             before = self._given.get(robot)
             version = 1 if before is None else before.notification.version + 1
             notification = SketchNotification(version, sketch)
             self._given[robot] = _Given(notification, self._now, RESEND * self._repeat_ticks)
 
     def is_acknowledged(self, robots: Iterable[str]) -> bool:
-        """Return whether none of some robots has a sketch that was replaced."""
+        """Return whether all given robots have acknowledged the current sketch."""
         return all(self._given[robot].acknowledged for robot in robots if robot in self._given)
 
     def held(self, robot: str) -> tuple[Sketch, int] | None:
-        """Return the sketch of a robot and its age; None: there is none to rely on."""
+        """Return a robot's sketch and its age, or None if it is missing or expired."""
         held = self._held.get(robot)
         if held is None or held.notification.sketch is None:
             return None
@@ -85,7 +85,7 @@ class SketchExchange:
         return (held.notification.sketch, age) if age < lifetime else None
 
     def receive(self, sender: str, incarnation: int, message: SketchMessage) -> None:
-        """Take a message of another robot in."""
+        """Process a message from another robot."""
         if isinstance(message, SketchAck):
             self._hear_ack(sender, message.version)
             return
@@ -109,16 +109,16 @@ class SketchExchange:
             given.acknowledged = bool(version)
 
     def look_around(self) -> None:
-        """Note that a robot is back: it may have missed a withdrawal, or lost its sketches."""
+        """Resend now, because a returning robot may have missed a withdrawal or lost sketches."""
         for given in self._given.values():
             given.due, given.pause = self._now, RESEND * self._repeat_ticks
 
     def ticks_until_due(self) -> int | None:
-        """Return how soon `send` has something to do; None: never."""
+        """Return the ticks until `send` has work, or None if nothing is scheduled."""
         return min((each.due - self._now for each in self._given.values()), default=None)
 
     def send(self, there: Collection[str]) -> None:
-        """Send what is due to the robots that are there."""
+        """Send the due messages to the reachable robots."""
         receivers: dict[Message, list[str]] = {}
         renewal_ticks = RENEWAL * self._repeat_ticks
         for robot, given in self._given.items():

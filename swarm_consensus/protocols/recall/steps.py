@@ -1,4 +1,4 @@
-"""Questions as users ask them, with steps along relations such as `near(object_17)`, then `on`."""
+"""User questions with steps along relations, such as `near(object_17)`, then `on`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from swarm_consensus.protocols.recall.messages import NAME_MAX, RELATIONS, Query
 from swarm_consensus.protocols.values import value
 
 STEPS_MAX = 8
-# Steps from what a memory is about to the target of its relation: `under(box)` is what it is on.
+# Steps from a memory's subject to its relation's target: `under(box)` is whatever the box is on.
 INVERSES = {
     'under': 'on',
     'contains': 'in',
@@ -24,10 +24,10 @@ _STEP = re.compile(r'([^(]*)(?:\((.*)\))?', re.DOTALL)
 @value
 class Step:
     """
-    From some things to those that stand in a relation to them.
+    A step from a set of objects to related objects.
 
     :param name: one of STEPS.
-    :param start: a name, or words for a thing; '': what the step before has led to.
+    :param start: name or description of an object; '' uses the previous step's results.
     """
 
     name: str
@@ -37,12 +37,12 @@ class Step:
 @value
 class Question:
     """
-    What a user asks.
+    A user's question.
 
-    :param query: what the memories at the end of the steps must fit.
-    :param near: name of something, or words for it, near which they must be.
-    :param within_m: what near means, here and in steps.
-    :param robots: who is asked, but for where to start; (): all.
+    :param query: criteria for the memories at the last step.
+    :param near: name or description of an object that the memories must be near.
+    :param within_m: radius for `near`, here and in steps.
+    :param robots: robots to query, except when resolving the starting point; () for all.
     :param stems: words of the query with their stems, for the sketches.
     """
 
@@ -55,15 +55,15 @@ class Question:
 
 
 def relation_name(text: str) -> str:
-    """Return the name of a relation or step as people may type it: `Carried by`, `part-of`."""
+    """Normalize a relation or step name as typed by a user: `Carried by`, `part-of`."""
     return '_'.join(text.lower().replace('-', ' ').split())
 
 
 def parse_steps(texts: Sequence[str]) -> tuple[Step, ...]:
     """
-    Return the steps that texts such as `near(object_17)` and `seen after` stand for.
+    Parse steps such as `near(object_17)` and `seen after`.
 
-    :raises ValueError: they are none; says what to write.
+    :raises ValueError: the steps are invalid; the message gives the expected form.
     """
     if len(texts) > STEPS_MAX:
         raise ValueError(f'there are {len(texts)} steps, give up to {STEPS_MAX}')

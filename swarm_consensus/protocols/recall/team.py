@@ -1,8 +1,8 @@
 """
-One robot's part in questions to the memories of all robots.
+One robot's side of queries over the memories of all robots.
 
-A question becomes queries (plan.py). Each goes to the robots that may know (sketch.py), and brings
-the best memories of them all (top_k.py).
+A question is split into queries (plan.py). Each goes to the robots that may have matches
+(sketch.py) and returns the best memories overall (top_k.py).
 """
 
 from __future__ import annotations
@@ -35,17 +35,17 @@ from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.protocols.recall.top_k import TopK
 from swarm_consensus.protocols.recall.words import UNICODE, Analyzer
 
-# Messages of one robot that get an answer within `repeat_ticks`.
+# Maximum number of requests handled per robot within `repeat_ticks`.
 REQUESTS_MAX = 100
 
 
 @dataclass(slots=True)
 class _Open:
     """
-    A question of this robot, and who has had which part in its queries so far.
+    A pending local question and each robot's participation so far.
 
-    :ivar there: robots that can be asked.
-    :ivar absent: those that cannot.
+    :ivar there: reachable robots.
+    :ivar absent: unreachable robots.
     """
 
     key: int
@@ -63,7 +63,7 @@ class _Open:
     sketch_age_ticks: int = 0
 
     def coverage(self) -> Coverage:
-        """Return who stands behind the answer."""
+        """Return the coverage of the answer."""
         failed = self.silent | self.rejected
         return Coverage(
             answered=tuple(sorted(self.answered - failed)),
@@ -77,11 +77,11 @@ class _Open:
 
 class TeamRecall:
     """
-    Asks, and answers.
+    State machine that asks and answers recall questions.
 
-    :param first: number of its first query; no earlier boot may have used it or a later one.
-    :param repeat_ticks: whoever has not answered by then is asked again.
-    :ivar dropped: what was not taken in, by the reason.
+    :param first: number of the first query; must exceed all numbers used by earlier boots.
+    :param repeat_ticks: retry interval for robots that have not responded.
+    :ivar dropped: number of dropped messages, by reason.
     """
 
     def __init__(self, robot: str, first: int, repeat_ticks: int) -> None:
@@ -102,12 +102,12 @@ class TeamRecall:
         return not self._open
 
     def take_effects(self) -> list[Effect]:
-        """Return what is to be done now."""
+        """Return and clear the pending effects."""
         effects = self._effects.copy()
         self._effects.clear()
         return effects
 
-    # -- to ask -----------------------------------------------------------------------------------
+    # -- asking ------------------------------------------------------------------------------------
 
     def ask(
         self,
@@ -119,18 +119,18 @@ class TeamRecall:
         analyzer: Analyzer = UNICODE,
     ) -> None:
         """
-        Ask this robot and others.
+        Start a question to this robot and its peers.
 
-        :param key: comes back with the answer.
-        :param absent: robots that are known not to be there.
-        :param ticks: by then there is an answer, with what has come.
+        :param key: identifier returned with the answer.
+        :param absent: robots known to be unreachable.
+        :param ticks: timeout after which the results so far are returned.
         """
         queries, stems = Plan(question).run(), dict(question.stems)
         asked = _Open(key, queries, stems, analyzer, {self._robot, *there}, set(absent), ticks)
         self._go_on(asked, None)
 
     def _go_on(self, question: _Open, found: list[Recollection] | None) -> None:
-        """Begin the next query of a question, or answer it; None: nothing was asked yet."""
+        """Start a question's next query, or answer it; `found` is None for the first query."""
         try:
             queries = question.queries
             query, robots = next(queries) if found is None else queries.send(found)
@@ -147,7 +147,7 @@ class TeamRecall:
         self._settle(number)
 
     def _choose(self, question: _Open, query: Query, robots: Iterable[str]) -> list[str]:
-        """Return who is asked; a robot that has failed is not waited for a second time."""
+        """Return the robots to query, skipping those that have already failed."""
         meant = set(robots) or question.there | question.absent
         question.silent |= meant - question.there
         asked = []
@@ -176,10 +176,10 @@ class TeamRecall:
             self.dropped['NONSENSE'] += len(top.rejected)
         self._go_on(question, top.result())
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- incoming messages -------------------------------------------------------------------------
 
     def receive(self, sender: str, message: Message, incarnation: int = 0) -> None:
-        """Take a message of another robot in."""
+        """Process a message from another robot."""
         if isinstance(message, RecallReply | MemoryNotification):
             self._hear(sender, message)
             return
@@ -204,14 +204,14 @@ class TeamRecall:
         self._settle(answer.number)
 
     def searched(self, asker: str, reply: RecallReply) -> None:
-        """Take in what was found in this robot's memories."""
+        """Process the result of a local search."""
         if asker == self._robot:
             self._hear(asker, reply)
         else:
             self._responder.searched(asker, reply)
 
     def fetched(self, asker: str, number: int, memories: Mapping[int, Memory | None]) -> None:
-        """Take in memories of this robot that were read."""
+        """Process local memories that were read."""
         if asker != self._robot:
             self._responder.fetched(asker, number, memories)
             return
@@ -219,16 +219,17 @@ class TeamRecall:
             self._hear(asker, MemoryNotification(number, which, memory))
 
     def checked(self, number: int, overstated: Iterable[str]) -> None:
-        """Take in which robots have claimed scores that their memories do not have."""
+        """Process the list of robots that overstated their scores."""
         if number in self._open:
             self._open[number][1].checked(overstated)
             self._settle(number)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """
-        Let ticks pass.
+        Advance time by `ticks`.
 
-        :param ticks_max: most that count for questions; after a pause, answers may still wait.
+        :param ticks_max: maximum ticks charged to questions, since responses may still be queued
+            after a pause.
         """
         self.sketches.pass_time(ticks)
         self._requests_ticks += ticks

@@ -1,10 +1,10 @@
 """
-One query to some robots, for the best memories of all.
+A distributed top-k query over several robots' memories.
 
-First each robot tells only how well its best memories fit. Whoever asks then knows which are the
-best of all, and fetches these alone: the exact result for a fraction of the bytes (as in Cao and
-Wang, "Efficient top-k query calculation in distributed networks", 2004). Where a robot does not
-deliver what it has promised, the best are chosen again without it.
+Each robot first reports only the scores of its best memories. The requester then fetches just the
+global best, which gives the exact result for a fraction of the bytes (as in Cao and Wang,
+"Efficient top-k query calculation in distributed networks", 2004). If a robot fails to deliver a
+memory, the selection is repeated without it.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ from swarm_consensus.protocols.recall.messages import (
 )
 from swarm_consensus.protocols.recall.ranking import Choice, best, fits, is_sound
 
-# People wait for the answer, so the pauses stay short.
+# Keep the backoff short, because a user is waiting for the answer.
 BACKOFF_MAX = 2
-# Memories of each robot that are scored again; each takes a run of the language model.
+# Number of memories rescored per robot; each costs one language model run.
 CLAIMS_MAX = 2
 
 Source = tuple[str, int]
@@ -42,14 +42,14 @@ Source = tuple[str, int]
 
 class TopK:
     """
-    One query of this robot.
+    One query issued by this robot.
 
-    :param asked: who is asked; this robot too, if it is among them.
-    :param ticks: by then it is done, with what has come.
-    :param repeat_ticks: whoever has not answered by then is asked again.
-    :ivar replies: of the robots whose memories were searched.
-    :ivar silent: robots that did not answer, or not with all that was wanted of them.
-    :ivar rejected: robots whose answer made no sense.
+    :param asked: robots to query, which may include this robot.
+    :param ticks: timeout after which the query finishes with the results so far.
+    :param repeat_ticks: retry interval for robots that have not responded.
+    :ivar replies: replies from the robots whose memories were searched.
+    :ivar silent: robots that did not respond, or responded incompletely.
+    :ivar rejected: robots whose response was invalid.
     """
 
     def __init__(
@@ -83,7 +83,7 @@ class TopK:
         self._send_question()
 
     def result(self) -> list[Recollection]:
-        """Return the best memories that have come."""
+        """Return the best memories received so far."""
         return [
             Recollection(source[0], self._memories[source], choice.score, choice.robots)
             for choice in self._choices
@@ -96,10 +96,10 @@ class TopK:
     def _missing(self) -> list[Choice]:
         return [choice for choice in self._choices if self._told(choice) is None]
 
-    # -- what comes in ----------------------------------------------------------------------------
+    # -- incoming messages -------------------------------------------------------------------------
 
     def hear_reply(self, robot: str, reply: RecallReply) -> None:
-        """Take in what a robot has found."""
+        """Process a robot's search results."""
         if robot not in self._waiting:
             return
         self._waiting.remove(robot)
@@ -113,7 +113,7 @@ class TopK:
             self._choose()
 
     def hear_memory(self, robot: str, told: MemoryNotification) -> None:
-        """Take in a memory that was wanted."""
+        """Process a requested memory."""
         source, reply = (robot, told.memory_number), self.replies.get(robot)
         if source not in self._wanted or reply is None:
             return
@@ -129,18 +129,18 @@ class TopK:
             self._reject((robot,))
 
     def checked(self, overstated: Iterable[str]) -> None:
-        """Take in which robots have claimed scores that their memories do not have."""
+        """Reject the robots that overstated their scores."""
         self._checking = False
         self._reject(overstated)
 
     def tick(self) -> None:
-        """Let a tick pass."""
+        """Advance time by one tick."""
         self._now += 1
         if self._now >= self._ticks:
             self.silent |= self._waiting | self._overdue()
             self.done = True
         elif self._waiting and self._now >= self._ticks // 2:
-            # Half of the time is left for the memories themselves.
+            # Reserve half of the timeout for fetching the memories.
             self.silent |= self._waiting
             self._waiting.clear()
             self._choose()
@@ -156,14 +156,14 @@ class TopK:
             self._send_question()
             self._fetch(self._missing())
 
-    # -- what follows from it ---------------------------------------------------------------------
+    # -- selection and fetching --------------------------------------------------------------------
 
     def _overdue(self) -> set[str]:
         missing = [source for choice in self._missing() for source in choice.sources]
         return {robot for robot, _ in self._wanted.intersection(missing)}
 
     def _withdraw(self, robot: str, numbers: set[int]) -> None:
-        """Take memories out of a reply."""
+        """Remove memories from a reply."""
         reply = self.replies[robot]
         left = tuple(each for each in reply.found if each.number not in numbers)
         self.replies[robot] = replace(reply, found=left)
@@ -181,7 +181,7 @@ class TopK:
             self._emit(Send(others, RecallQuestion(self._number, self._query)))
 
     def _choose(self) -> None:
-        """Find the best of all that was found, and ask for what is not on its way yet."""
+        """Select the best results and fetch those not yet requested."""
         self._choices = best(self.replies, self._query, self._robot)
         self._repeat_at = self._now + self._repeat_ticks
         self._fetch([each for each in self._missing() if self._wanted.isdisjoint(each.sources)])
@@ -190,7 +190,7 @@ class TopK:
     def _fetch(self, choices: Iterable[Choice]) -> None:
         wanted: dict[str, list[int]] = {}
         for choice in choices:
-            # Another one that remembers the event may be easier to reach.
+            # Rotate sources on retries: another robot with the memory may be easier to reach.
             robot, number = source = choice.sources[self._repeats % len(choice.sources)]
             if robot != self._robot or source not in self._wanted:
                 wanted.setdefault(robot, []).append(number)
@@ -202,7 +202,7 @@ class TopK:
                 self._emit(Send((robot,), MemoriesWanted(self._number, tuple(numbers))))
 
     def _finish(self) -> None:
-        """Once all has come, have samples of it scored again; after that it is done."""
+        """Once all memories have arrived, rescore a sample and then finish."""
         if self._checking or self._missing():
             return
         claims: list[Claim] = []

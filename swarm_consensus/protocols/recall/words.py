@@ -22,10 +22,10 @@ _QUOTED = re.compile(r'"([^"]*)"')
 _STOP_WORDS = frozenset(
     'a am an as at be by do he i if in is it me my of on or so to up us we ll re s t ve'.split()
 )
-# Capitals mark a name (`IT`, `shelf A`), except for a single one at the start of the text.
+# Capitals mark a name (`IT`, `shelf A`), except a single capital at the start of the text.
 _CAPITALS = re.compile(r'\b[A-Z]{2}\b|(?<=\W)[A-HJ-Z]\b')
 _IDENTIFIER = re.compile(r'\d[^\W\d]|[^\W\d]\d')
-# Optional in writing: accents, Hebrew and Arabic vowel marks, tatweel, soft hyphen, joiners and
+# Optional characters: accents, Hebrew and Arabic vowel marks, tatweel, soft hyphen, joiners and
 # variation selectors.
 _OPTIONAL = re.compile(
     '[\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u064b-\u065f\u0670\u0640\u00ad\u200c\u200d'
@@ -33,7 +33,7 @@ _OPTIONAL = re.compile(
 )
 # Han and Hangul, in which a single character can be a word.
 _SYLLABLES = '\u3005-\u3007\u3400-\u9fff\uf900-\ufaff\U00020000-\U0003ffff\uac00-\ud7a3'
-# Scripts without spaces between words: those above, Thai, Lao, Myanmar, Khmer and kana.
+# Scripts without spaces between words: Han, Hangul, Thai, Lao, Myanmar, Khmer and kana.
 _UNSPACED = f'{_SYLLABLES}\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff'
 # In folded text, anything that is neither `\w` nor a space is a combining mark.
 _SYLLABLE = re.compile(rf'[{_SYLLABLES}][^\w ]*')
@@ -42,18 +42,18 @@ _RUN = re.compile(rf'(?:{_CHARACTER.pattern})+|[^ {_UNSPACED}]+')
 
 
 class Analyzer(ABC):
-    """Rules for the words of a text. A word can be a phrase of several tokens, as `red_box` is."""
+    """Tokenization rules. A word can be a phrase of several tokens, such as `red_box`."""
 
-    # Tokenizer of SQLite's FTS5 for the result of `indexed`, and for words.
+    # SQLite FTS5 tokenizer for the result of `indexed` and for query words.
     tokenizer: str
 
     @abstractmethod
     def indexed(self, text: str) -> str:
-        """Return the text of a memory as it goes into the full-text index."""
+        """Return the text of a memory as stored in the full-text index."""
 
     @abstractmethod
     def required(self, text: str) -> list[str]:
-        """Return the words that a memory must have: those in double quotes."""
+        """Return the words in double quotes, which a memory must contain."""
 
     @abstractmethod
     def _weights(self, text: str) -> dict[str, int]:
@@ -63,8 +63,8 @@ class Analyzer(ABC):
         """
         Return the words of a question, each with its share of the score.
 
-        A long word counts more. That is less exact than word frequency, but it does not depend on
-        what else a robot remembers.
+        Longer words weigh more. This is less precise than word frequency, but independent of the
+        robot's other memories.
         """
         weights = self._weights(text)
         total = sum(weights.values())
@@ -73,7 +73,7 @@ class Analyzer(ABC):
 
 class UnicodeAnalyzer(Analyzer):
     """
-    Words of any length and script, without letter case and accents.
+    Analyzer for words of any length and script; ignores case and accents.
 
     In scripts without spaces each character is a token, and a question looks for pairs of adjacent
     characters, like the CJK bigram filter of Lucene. This needs no dictionary.
@@ -88,7 +88,7 @@ class UnicodeAnalyzer(Analyzer):
         return ' '.join(map(_phrase, _runs(text)))
 
     def required(self, text: str) -> list[str]:
-        """Return the quoted words; text without spaces must occur as a whole."""
+        """Return the quoted words; text without spaces must match as a whole."""
         runs = _runs(' '.join(_QUOTED.findall(text)))
         return list(dict.fromkeys(map(_phrase, runs)))[: self.WORDS_MAX]
 
@@ -104,7 +104,7 @@ class UnicodeAnalyzer(Analyzer):
 
 
 class LegacyAnalyzer(Analyzer):
-    """The rules of release 0.2: numbers, and words of three or more characters."""
+    """Analyzer of release 0.2: numbers and words of three or more characters."""
 
     tokenizer = 'porter unicode61'
     WORDS_MAX = 32
@@ -114,7 +114,7 @@ class LegacyAnalyzer(Analyzer):
         return text
 
     def required(self, text: str) -> list[str]:
-        """Return the quoted words, short ones too."""
+        """Return the quoted words, including short ones."""
         quoted = ' '.join(_QUOTED.findall(text.lower()))
         return list(dict.fromkeys(re.findall(r'\w+', quoted)))[: self.WORDS_MAX]
 
@@ -127,19 +127,19 @@ UNICODE, LEGACY = UnicodeAnalyzer(), LegacyAnalyzer()
 
 
 def analyzer_for(format_in_force: int) -> Analyzer:
-    """Return the analyzer of a swarm. Before format 11, robots do not ask each other."""
+    """Return the swarm's analyzer. Before format 11, robots do not query each other."""
     return LEGACY if format_in_force in LEGACY_FORMATS else UNICODE
 
 
 def _runs(text: str) -> list[str]:
-    """Return the folded words of a text, and its stretches of scripts without spaces."""
+    """Split a text into folded words and runs of scripts without spaces."""
     folded = unicodedata.normalize('NFC', ''.join(map(_folded, text)))
     return [run for run in _RUN.findall(folded) if run.strip('_')]
 
 
 @lru_cache(maxsize=8192)
 def _folded(character: str) -> str:
-    """Return a character in lower case and without accents; a space if it separates words."""
+    """Lowercase a character and strip its accents; map word separators to a space."""
     # Symbols are not expanded, or a trademark sign would add `tm` to its word.
     if _is_in_word(character):
         character = unicodedata.normalize('NFKD', character).casefold()

@@ -1,9 +1,9 @@
 """
-Stopping all robots, as state machines: who has called a stop, who is at rest, and who is not heard.
+State machines for the fleet stop: track stop requests, robots at rest and unreachable robots.
 
-A stop holds at every robot that hears of it until the replicated log says that it has ended. Robots
-pass on what they hear, so a stop needs no majority and no direct link. Whether the others are at
-rest is never concluded from silence: it is asked, and an answer counts for a short time only.
+A stop applies to every robot that receives it until the replicated log releases it. Robots relay
+stops, so a stop needs neither a majority nor a direct link. Silence never implies that a robot is
+at rest: robots are polled, and their answers expire quickly.
 """
 
 from swarm_consensus.protocols.stop.fleet_stop import FleetStop, StopConfig

@@ -1,8 +1,9 @@
 """
 The state of a robot's stop button.
 
-A latched button, and one that must keep publishing, report a state: no release lasts while they are
-pressed. Any other `true` is a single event, since its publisher may never send `false`.
+A latched button, or one that must keep publishing, reports a state: while it is pressed, a release
+has no lasting effect. Any other `true` is a single event, since its publisher may never send
+`false`.
 """
 
 from __future__ import annotations
@@ -14,9 +15,9 @@ PRESSED = 'stop_button is pressed'
 
 class StopButton:
     """
-    One button.
+    State of one stop button.
 
-    :param timeout_s: longer silence is a stop; 0: the button may be silent.
+    :param timeout_s: time without a message that triggers a stop; 0 disables the timeout.
     :ivar pressed: the last value received.
     """
 
@@ -27,23 +28,23 @@ class StopButton:
         self.pressed = False
 
     def receive(self, pressed: bool) -> None:
-        """Take a message of the button."""
+        """Process a message from the button."""
         self.pressed, self._heard, self._silent_s = pressed, True, 0.0
 
     def pass_time(self, seconds: float) -> None:
-        """Count time in which a message could have been received."""
+        """Add elapsed time during which a message could have been received."""
         self._silent_s += seconds
 
     @property
     def awaited(self) -> bool:
-        """Return whether the button must publish, and has not yet."""
+        """Return whether the first required message from the button is still pending."""
         return self._timeout_s > 0.0 and not self._heard
 
     def demand(self, latched_pressed: bool) -> str:
         """
-        Return why a stop must hold now; '': none has to.
+        Return why the button requires a stop now, or '' if it does not.
 
-        :param latched_pressed: a latched publisher exists, and its value is `true`.
+        :param latched_pressed: whether a latched publisher exists and its value is `true`.
         """
         if latched_pressed or self._timeout_s and self.pressed:
             return PRESSED

@@ -1,12 +1,12 @@
 """
-The stops that hold at one robot, and why it may or may not move.
+Tracks the active stops at one robot and decides whether it may move.
 
-A robot may move if no stop holds here, and if it can know that: a majority has told it of their
-stops since it booted, and since it last heard no majority for longer than `silence_ticks`. What
-the log has released is no stop any more, whoever repeats it.
+A robot may move if it has no active stop and its information is current: a majority has reported
+its stops since the robot booted, and since it last lost contact with a majority for more than
+`silence_ticks`. A stop that the log has released is ignored if it is received again.
 
-A robot that has said that it is at rest stays so for `grace_ticks`, even if a release comes at
-once: until then somebody may read its answer.
+A robot that has reported being at rest stays at rest for `grace_ticks`, even after an immediate
+release, because a peer may rely on the report until then.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from swarm_consensus.protocols.stop.survey import Survey
 from swarm_consensus.protocols.values import value
 
 _NEVER = 1 << 62
-# Before every stop.
+# Sorts before every stop.
 _NONE: Order = (-1, -1)
 _NO_MAJORITY = 'no majority of the swarm has said yet whether a stop holds'
 
@@ -38,15 +38,15 @@ _NO_MAJORITY = 'no majority of the swarm has said yet whether a stop holds'
 @value
 class StopConfig:
     """
-    Settings of one robot, in ticks.
+    Fleet stop settings of one robot, in ticks.
 
-    :param valid_ticks: how long after a question an answer to it counts.
-    :param grace_ticks: how long a robot stays at rest after it has said that it is. Longer than
-        `valid_ticks` by as much as the clocks of two robots may differ in speed.
-    :param ask_ticks: time between two questions while somebody waits.
-    :param repeat_ticks_max: time between two repetitions of a stop, once it has been said often.
-    :param listen_ticks: how long a robot that may go on alone listens for stops after its boot.
-    :param gate_ticks: how long a report of the velocity gate counts.
+    :param valid_ticks: how long an answer stays valid, measured from the question.
+    :param grace_ticks: how long a robot stays at rest after reporting it. Exceeds `valid_ticks` by
+        the maximum clock drift between two robots.
+    :param ask_ticks: interval between questions while a caller is waiting.
+    :param repeat_ticks_max: maximum interval between retransmissions of a stop.
+    :param listen_ticks: how long a robot that may operate alone listens for stops after boot.
+    :param gate_ticks: how long a velocity gate report stays valid.
     """
 
     robot: str
@@ -61,14 +61,15 @@ class StopConfig:
 
 class FleetStop:
     """
-    The stops as one robot knows them.
+    One robot's view of the fleet stops.
 
-    :param kept: those that its disk gave back.
-    :param busy: returns whether something may be moving that the gate does not see, such as an arm.
-    :ivar hold: counts how often the robot was told to stop in this boot; whoever says that it is at
-        rest names it, so nothing said earlier is taken for an answer.
-    :ivar unkept: the stops are not on the disk as they are here.
-    :ivar asking: somebody waits for the motion of all robots.
+    :param kept: stops restored from disk.
+    :param busy: returns whether a part that the gate does not monitor, such as an arm, may be
+        moving.
+    :ivar hold: number of holds in this boot; at-rest reports include it, so stale reports can be
+        ignored.
+    :ivar unkept: whether the stops have changes that are not yet persisted.
+    :ivar asking: whether a caller is waiting for the motion state of all robots.
     """
 
     def __init__(
@@ -82,16 +83,16 @@ class FleetStop:
         self.unkept = False
         self.asking = False
         self._now = 0
-        # What an earlier boot said may still be read.
+        # Peers may still rely on a report from the previous boot.
         self._rest_until = config.grace_ticks
         self._speak = bool(self._stops)
         self._repeat_ticks = 1
         self._repeat_at = 0
         self._ask_at = 0
-        # What the gate says: of which hold, whether the robot is at rest, and when.
+        # Latest gate report: its time, hold number and motion state.
         self._gate_at = -_NEVER
         self._gate: tuple[int, Motion] = (0, Motion.UNKNOWN)
-        # None: no gate has run that reports its own holds.
+        # None until a gate that reports its own faults has run.
         self._gate_fault: str | None = None
         self._button_awaited = False
         self._silence = 0
@@ -101,26 +102,26 @@ class FleetStop:
         self._inform_from = 1
         self._shared = False
         self._voters: Collection[str] = ()
-        # Stops that a person has released at this robot alone; None: nobody has.
+        # Stops that an operator released at this robot only; None without a local release.
         self._alone: dict[str, Order] | None = None
         self.hold = 1
         self._was_held = True
 
-    # -- what holds -------------------------------------------------------------------------------
+    # -- current state -----------------------------------------------------------------------------
 
     @property
     def stops(self) -> tuple[Stop, ...]:
-        """Return the stops in force, in the order of the robots."""
+        """Return the active stops, sorted by robot name."""
         return tuple(sorted(self._stops.values(), key=lambda stop: stop.robot))
 
     @property
     def alone(self) -> bool:
-        """Return whether a person has released this robot alone."""
+        """Return whether an operator has released only this robot."""
         return self._alone is not None
 
     @property
     def bound(self) -> bool:
-        """Return whether a stop holds that was not released here."""
+        """Return whether an active stop has not been released locally."""
         alone = self._alone
         if alone is None:
             return bool(self._stops)
@@ -128,7 +129,7 @@ class FleetStop:
 
     @property
     def _fault(self) -> str:
-        """Return why the gate or the button holds this robot; '': neither does."""
+        """Return why the gate or the button holds this robot, or '' if neither does."""
         if self._button_awaited:
             return f'{HELD} until stop_button publishes'
         if self._gate_fault is not None and self._now >= self._gate_missing_at:
@@ -140,7 +141,7 @@ class FleetStop:
         return self._gate_at + self._config.listen_ticks + 1
 
     def hold_of(self, robot: str) -> str:
-        """Return why a robot is held, apart from stops, as last reported; '': it is not."""
+        """Return the last reported reason, other than a stop, why a robot is held, or ''."""
         if robot != self._config.robot:
             return self.survey.holds.get(robot, '')
         cut_off = self._gate_fault is not None and not (self._informed or self.alone or self.bound)
@@ -155,7 +156,7 @@ class FleetStop:
 
     @property
     def motion(self) -> Motion:
-        """Return how this robot moves."""
+        """Return the motion state of this robot."""
         if not self.bound:
             return Motion.RELEASED
         if self._busy():
@@ -171,7 +172,8 @@ class FleetStop:
         """
         Return whether a mission step may start.
 
-        :param ask: a robot without a gate first asks a majority for stops, once in each boot.
+        :param ask: whether a robot without a gate must first query a majority for stops, once per
+            boot.
         """
         self._step_waits = ask
         if self.gated or self._stops or self._was_released or self._fault:
@@ -184,15 +186,15 @@ class FleetStop:
 
     def motion_of(self, robot: str, since: int) -> Motion | None:
         """
-        Return how another robot moves; None: that is not known.
+        Return the motion state of another robot, or None if it is unknown.
 
-        :param since: number of the first question whose answer counts.
+        :param since: lowest question number whose answer is accepted.
         """
         return self.survey.motion(robot, since, self._now)
 
     @property
     def reason(self) -> str:
-        """Return why the robot must not move, in words."""
+        """Return a human-readable reason why the robot must not move."""
         if self.bound:
             return f'stopped: {", ".join(stop.name for stop in self.stops)}'
         if self._fault:
@@ -203,32 +205,32 @@ class FleetStop:
 
     @property
     def quiet(self) -> bool:
-        """Return whether nothing depends on the time or on what the others do."""
+        """Return whether the state is independent of time and of other robots."""
         active = self._stops or self.unkept or self.asking or self.alone or self.gated
         return not (active or self._gate_fault is not None or self._needs_informants)
 
     @property
     def talks(self) -> bool:
-        """Return whether there is something to say that does not wait for the next tick."""
+        """Return whether a message must be sent before the next tick."""
         survey = self.survey
         return self._speak or survey.must_answer or survey.has_new_questions
 
     @property
     def gated(self) -> bool:
-        """Return whether a velocity gate reports."""
+        """Return whether a velocity gate has reported recently."""
         return self._now - self._gate_at <= self._config.gate_ticks
 
     def _look(self) -> None:
-        """Count the holds; after everything that may begin or end one."""
+        """Update the hold counter; call after any change that may start or end a hold."""
         held = self.held
         if held and not self._was_held:
             self.hold += 1
         self._was_held = held
 
-    # -- people and the log -----------------------------------------------------------------------
+    # -- operator requests and the log -------------------------------------------------------------
 
     def stop(self) -> Stop:
-        """Stop all robots, as somebody here wants it."""
+        """Stop all robots on a local request."""
         robot = self._config.robot
         known = self._stops.get(robot)
         before = [(self._config.incarnation, 0), self._ended.get(robot, _NONE)]
@@ -242,9 +244,9 @@ class FleetStop:
 
     def release_alone(self, stops: Iterable[Stop]) -> None:
         """
-        Let this robot go, as somebody here wants it, until it hears a majority again.
+        Release only this robot, on a local request, until a majority is reachable again.
 
-        :param stops: that end; later ones hold.
+        :param stops: stops to release; later stops still apply.
         """
         alone = dict(self._alone or {})
         for stop in stops:
@@ -254,10 +256,10 @@ class FleetStop:
 
     def end(self, ended: Mapping[str, Order]) -> tuple[Stop, ...]:
         """
-        Take over what the log has released.
+        Apply the releases committed in the log.
 
-        :param ended: the last stop of each robot that was released; earlier ones are too.
-        :returns: those that held here until now.
+        :param ended: last released stop of each robot; its earlier stops are also released.
+        :returns: the released stops that were active on this robot.
         """
         self._ended = ended
         gone = tuple(s for s in self.stops if s.order <= ended.get(s.robot, _NONE))
@@ -274,14 +276,14 @@ class FleetStop:
 
     def gate(self, hold: int, motion: Motion, silence_ticks: int, fault: str | None = None) -> None:
         """
-        Note what the velocity gate of this robot says.
+        Record a report from this robot's velocity gate.
 
-        :param hold: that it obeys; 0: it has heard of none.
-        :param silence_ticks: how long the robot may move without a majority; 0: for ever.
-        :param fault: why it holds the robot by itself; '': it does not; None: it does not say.
+        :param hold: hold number that the gate is obeying; 0 if it has received none.
+        :param silence_ticks: how long the robot may move without a majority; 0 for no limit.
+        :param fault: why the gate itself holds the robot; '' if it does not; None if not reported.
         """
         if self._now - self._gate_at > self._config.listen_ticks:
-            # Nobody has kept account of the majority.
+            # Contact with the majority was not tracked while the gate was silent.
             self._forget()
         self._gate_at = self._now
         self._gate = hold, motion
@@ -292,16 +294,16 @@ class FleetStop:
     # -- time -------------------------------------------------------------------------------------
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass."""
+        """Advance the clock by `ticks`."""
         self._now += ticks
 
     def look_at_majority(self, silence: int, shared: bool, voters: Collection[str]) -> None:
         """
-        Note what is known of the others; at each tick unless `quiet`.
+        Update the contact with the majority; call on every tick unless `quiet`.
 
-        :param silence: ticks since a majority was heard.
-        :param shared: all robots know what a stop is, so others answer.
-        :param voters: a majority of them knows all stops that this robot has to know.
+        :param silence: ticks since the last contact with a majority.
+        :param shared: whether all robots support stops, so that peers answer.
+        :param voters: the voters; any majority of them knows every stop that this robot must know.
         """
         self._shared = shared
         self._voters = voters
@@ -316,7 +318,7 @@ class FleetStop:
         self._look()
 
     def _count_informants(self) -> None:
-        """Look whether a majority has told this robot of its stops."""
+        """Check whether a majority has reported its stops to this robot."""
         if not self._informed:
             known = sum(
                 robot == self._config.robot or self.survey.answered(robot) >= self._inform_from
@@ -329,7 +331,7 @@ class FleetStop:
         self._inform_from = self.survey.number + 1
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, something is due by time alone."""
+        """Return the number of ticks, at least 1, until the next timer is due."""
         if self.unkept or self._speak or self.survey.has_new_reports:
             return 1
         due, gated = _NEVER, self.gated
@@ -345,13 +347,13 @@ class FleetStop:
             due = min(due, self._gate_missing_at)
         return max(1, due - self._now)
 
-    # -- the others -------------------------------------------------------------------------------
+    # -- peers -------------------------------------------------------------------------------------
 
     def receive(self, news: StopNews | HoldNews, members: Collection[str]) -> None:
         """
-        Take in what another robot says.
+        Process a message from another robot.
 
-        :param members: robots whose questions and reports count.
+        :param members: robots whose questions and reports are accepted.
         """
         holds = {}
         if isinstance(news, HoldNews):
@@ -378,19 +380,19 @@ class FleetStop:
         self._repeat_ticks = 1
 
     def look_around(self) -> None:
-        """Say again what holds: a robot is there that was away."""
+        """Resend the active stops because a robot has reconnected."""
         self._speak = self._speak or bool(self._stops)
 
     def ask(self) -> int:
-        """Ask how all robots move; returns the number of the question."""
+        """Poll all robots for their motion state and return the question number."""
         self._ask_at = self._now + self._config.ask_ticks
         return self.survey.ask(self._now)
 
     def take_news(self, ticked: bool) -> StopNews | None:
         """
-        Return what to say to all robots now.
+        Return the message to broadcast now, if any.
 
-        :param ticked: time has passed since the last call; what others reported is passed on then.
+        :param ticked: whether time has passed since the last call; if so, peer reports are relayed.
         """
         survey = self.survey
         if ticked:
@@ -414,7 +416,7 @@ class FleetStop:
         return StopNews(self.stops, survey.take_questions()[:STOPS_MAX], reports[:STOPS_MAX])
 
     def with_holds(self, news: StopNews) -> StopNews | HoldNews:
-        """Add the reasons of the held robots to the result of `take_news`, if there are any."""
+        """Add the hold reasons, if any, to the result of `take_news`."""
         holds = tuple(
             HoldReport(each.robot, reason)
             for each in news.reports

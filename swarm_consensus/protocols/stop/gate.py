@@ -1,8 +1,8 @@
 """
-The gate between the controller of a robot and its base: it lets velocities through, or it does not.
+Velocity gate that passes or blocks commands from a robot's controller to its base.
 
-It is shut from the start until the robot's consensus_node has told it that the robot may move, and
-again when that node is silent. Whether the robot is at rest is read from its own odometry.
+The gate stays closed until the robot's consensus_node permits motion, and closes again when that
+node is silent. The robot's own odometry determines whether it is at rest.
 """
 
 from __future__ import annotations
@@ -21,11 +21,12 @@ INVALID_MS = 1000
 @value
 class GateOrder:
     """
-    What the robot's consensus_node tells the gate.
+    Command from the robot's consensus_node to the gate.
 
-    :param held: the robot must not move.
-    :param incarnation: boot of the robot; 0: no gate reports, and none may open by this.
-    :param hold: see FleetStop.
+    :param held: whether the robot must not move.
+    :param incarnation: boot of the robot; 0 if no gate is reporting, in which case the order must
+        not open a gate.
+    :param hold: hold counter; see FleetStop.
     """
 
     held: bool
@@ -35,11 +36,12 @@ class GateOrder:
 
 class VelocityGate:
     """
-    The gate of one robot. Times are milliseconds on one clock.
+    Velocity gate of one robot. All times are milliseconds on the same clock.
 
-    :param silence_ms: how long the robot may move while its consensus_node is silent; 0: for ever.
+    :param silence_ms: how long the robot may move while its consensus_node is silent; 0 for no
+        limit.
     :param linear_max: speed in m/s below which the robot is at rest.
-    :param angular_max: likewise, in rad/s.
+    :param angular_max: turn rate in rad/s below which the robot is at rest.
     """
 
     def __init__(self, silence_ms: int, linear_max: float, angular_max: float) -> None:
@@ -51,20 +53,20 @@ class VelocityGate:
 
     @property
     def order(self) -> GateOrder:
-        """Return what the gate was told last."""
+        """Return the last order received."""
         return self._order
 
     def obey(self, order: GateOrder, now_ms: int) -> None:
-        """Take in what consensus_node says."""
+        """Process an order from consensus_node."""
         if order != self._order:
-            # It may have moved since.
+            # The robot may have moved since the previous order.
             self._rest.restart()
         self._order = order
         self._ordered_ms = now_ms
 
     def fault(self, now_ms: int) -> str:
         """
-        Return why the gate holds the robot by its own decision; '': it does not.
+        Return why the gate itself holds the robot, or '' if it does not.
 
         consensus_node answers a fault with `held`, so a fault must never depend on `held`.
         """
@@ -82,7 +84,7 @@ class VelocityGate:
         return not (self._order.held or self.fault(now_ms))
 
     def command(self, linear: float, angular: float, now_ms: int) -> None:
-        """Take in the speeds that the controller requests."""
+        """Process a velocity command from the controller."""
         self._invalid_until_ms = 0 if math.isfinite(linear + angular) else now_ms + INVALID_MS
         if self.is_open(now_ms):
             self._rest.command(linear, angular, now_ms)
@@ -95,11 +97,11 @@ class VelocityGate:
         pose: OdometryPose = DEFAULT_POSE,
         stamp_ms: int = 0,
     ) -> None:
-        """Take in odometry; see `RestDetector.measure`."""
+        """Process an odometry sample; see `RestDetector.measure`."""
         self._rest.measure(linear, angular, now_ms, pose, stamp_ms)
 
     def motion(self, now_ms: int) -> Motion:
-        """Return how the robot moves."""
+        """Return the motion state of the robot."""
         if not self._rest.is_measured(now_ms):
             return Motion.UNKNOWN
         return Motion.STOPPING if self.is_open(now_ms) else self._rest.motion()

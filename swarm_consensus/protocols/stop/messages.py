@@ -1,4 +1,4 @@
-"""What robots say to each other about stops. Repeating, losing or reordering it does no harm."""
+"""Fleet stop messages. The protocol tolerates duplication, loss and reordering."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from typing import Annotated
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.values import value
 
-# Robots whose stops are remembered one by one; a robot that knows so many is stopped in any case.
+# Maximum number of robots whose stops are tracked; a robot at this limit is already stopped.
 STOPS_MAX = 256
-# The reason of each hold that is not a stop begins with HELD, and is cut to REASON_MAX characters.
+# The reason for a hold other than a stop starts with HELD and is truncated to REASON_MAX
+# characters.
 HELD = 'held'
 REASON_MAX = 240
 
@@ -20,10 +21,10 @@ Order = tuple[int, int]
 @value
 class Stop:
     """
-    A stop that somebody called at a robot. Of two stops of a robot only the later one counts.
+    A stop requested at a robot. It supersedes that robot's earlier stops.
 
-    :param incarnation: boot of that robot.
-    :param number: of the stop in that boot, from 1.
+    :param incarnation: boot of the requesting robot.
+    :param number: sequence number of the stop within that boot, starting at 1.
     """
 
     robot: str
@@ -32,20 +33,20 @@ class Stop:
 
     @property
     def order(self) -> Order:
-        """Return what grows with each stop of the robot."""
+        """Return a sort key that increases with each stop of the robot."""
         return self.incarnation, self.number
 
     @property
     def name(self) -> str:
-        """Return how people name it."""
+        """Return the human-readable name of the stop."""
         return f'{self.robot}:{self.incarnation}#{self.number}'
 
 
 def parse_stop(name: str) -> Stop:
     """
-    Return the stop of a name.
+    Parse the name of a stop.
 
-    :raises ValueError: it is the name of none.
+    :raises ValueError: if the name is invalid.
     """
     robot, _, rest = name.rpartition(':')
     incarnation, _, number = rest.partition('#')
@@ -55,19 +56,19 @@ def parse_stop(name: str) -> Stop:
 
 
 class Motion(IntEnum):
-    """How a robot moves, as it says itself; the numbers never change their meaning."""
+    """Self-reported motion state of a robot; the numeric values are stable."""
 
     AT_REST = 1
     STOPPING = 2
-    # Nothing tells whether it moves: no velocity_gate runs, or it has no odometry.
+    # No motion data: no velocity_gate is running, or it has no odometry.
     UNKNOWN = 3
-    # No stop holds there, as all that it knew have been released.
+    # The robot has no active stop: all stops known to it have been released.
     RELEASED = 4
 
 
 @value
 class Question:
-    """A robot wants to know how all are moving; its next question has a larger number."""
+    """Request for the motion state of all robots; the number increases with each one."""
 
     robot: str
     incarnation: int
@@ -77,10 +78,10 @@ class Question:
 @value
 class MotionReport:
     """
-    How a robot moves.
+    Report of a robot's motion state.
 
-    :param number: of the report in that boot; the latest counts.
-    :param answers: questions that had reached the robot when it said so.
+    :param number: sequence number of the report within the boot; the highest wins.
+    :param answers: questions that the robot had received when it created the report.
     """
 
     robot: str
@@ -93,9 +94,9 @@ class MotionReport:
 @value
 class StopNews:
     """
-    What a robot knows, or has just heard of others.
+    Message with a robot's known stops and its own or relayed questions and reports.
 
-    :param stops: all that hold as far as the sender knows.
+    :param stops: all active stops known to the sender.
     """
 
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
@@ -105,7 +106,7 @@ class StopNews:
 
 @value
 class HoldReport:
-    """Why a robot is held, apart from stops; belongs to its MotionReport in the same message."""
+    """Reason, other than a stop, why a robot is held; sent with its MotionReport."""
 
     robot: str
     reason: Annotated[str, Bounds(length_max=REASON_MAX)]
@@ -113,7 +114,7 @@ class HoldReport:
 
 @value
 class HoldNews:
-    """Replaces a StopNews with reports of held robots, so that no report loses its reason."""
+    """A StopNews bundled with hold reasons, so that no report arrives without its reason."""
 
     news: StopNews
     holds: Annotated[tuple[HoldReport, ...], Bounds(length_max=STOPS_MAX)]

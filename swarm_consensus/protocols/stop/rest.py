@@ -1,9 +1,9 @@
 """
-Decides from odometry whether a robot is at rest. Both the twist and the pose must say so.
+Detects from odometry whether a robot is at rest. The twist and the pose must agree.
 
-Many bases leave one of the two at its default. The pose is at rest if, over some recent window, all
-its samples fit into the distance that the speed limit allows for that window. Noise does not grow
-with the window and motion does, so a noisy pose only takes longer.
+Many bases leave one of the two at its default. The pose is at rest if all samples in some recent
+window lie within the distance that the speed limit allows for that window. Motion grows with the
+window but noise does not, so noise only delays detection.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ import math
 from swarm_consensus.protocols.stop.messages import Motion
 from swarm_consensus.protocols.values import value
 
-# Older odometry says nothing about the present.
+# Odometry older than this is stale.
 ODOMETRY_MS = 500
-# The shortest window: a wheel that reverses passes through zero.
+# Minimum window, since a reversing wheel briefly has zero speed.
 REST_MS = 200
-# The shortest window without a twist: a pose may be updated less often than it is published.
+# Minimum window without a twist: a pose may be updated less often than it is published.
 POSE_ONLY_MS = 1000
 WINDOW_MS_MAX = 2000
 SAMPLES_MAX = 4000
-# Odometry that has never changed, although the robot was driven for so long, measures nothing.
+# Odometry is ignored if it has never changed although the robot was driven for this long.
 DRIVEN_MS = 1000
 
 # Position x, y, z in m, then the quaternion x, y, z, w.
@@ -46,14 +46,14 @@ class RestDetector:
     """
     The recent odometry of one robot. `now_ms` is on a steady clock.
 
-    :param linear_max: speed in m/s up to which the robot is at rest.
-    :param angular_max: turn rate in rad/s up to which the robot is at rest.
+    :param linear_max: maximum speed in m/s of a robot at rest.
+    :param angular_max: maximum turn rate in rad/s of a robot at rest.
     """
 
     def __init__(self, linear_max: float, angular_max: float) -> None:
         self._linear_max = linear_max
         self._angular_max = angular_max
-        # Consecutive samples whose twist is slow.
+        # Consecutive samples whose twist is within the rest limits.
         self._slow: deque[_Sample] = deque(maxlen=SAMPLES_MAX)
         self._last: _Sample | None = None
         self._fresh_ms = -ODOMETRY_MS - 1
@@ -67,7 +67,7 @@ class RestDetector:
         self._slow.clear()
 
     def command(self, linear: float, angular: float, now_ms: int) -> None:
-        """Note the speeds that were sent to the base."""
+        """Record the speeds sent to the base."""
         if not self._is_slow(linear, angular):
             if self._first_driven_ms is None:
                 self._first_driven_ms = now_ms
@@ -79,7 +79,8 @@ class RestDetector:
         """
         Add a sample. A speed that is NaN counts as motion.
 
-        :param stamp_ms: on any clock; 0: not set. A repeated stamp is no new evidence of rest.
+        :param stamp_ms: timestamp on any clock; 0 if unset. A repeated stamp is not new evidence of
+            rest.
         """
         self._has_twist |= abs(linear) > 0.0 or abs(angular) > 0.0
         if not all(map(math.isfinite, pose)):
@@ -104,7 +105,7 @@ class RestDetector:
                 self._slow.popleft()
 
     def is_measured(self, now_ms: int) -> bool:
-        """Return whether the odometry says anything about the present motion."""
+        """Return whether the odometry is fresh and usable."""
         constant = self._driven and not (self._has_twist or self._has_pose)
         return now_ms - self._fresh_ms <= ODOMETRY_MS and not constant
 

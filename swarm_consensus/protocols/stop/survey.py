@@ -1,8 +1,9 @@
 """
-How the robots move, as they say themselves: questions go out, reports come back, through others.
+Polls robots for their motion state; peers relay the questions and reports.
 
-A report counts for as long after the *question* that it answers as a robot that says that it is at
-rest stays so in any case (`StopConfig`). So however long it was on its way, it is still true.
+A report's validity is measured from the *question* it answers, and does not exceed the time for
+which a robot that reports rest must stay at rest (`StopConfig`). A valid report is therefore still
+true, whatever its latency.
 """
 
 from __future__ import annotations
@@ -14,10 +15,10 @@ from swarm_consensus.protocols.stop.messages import Motion, MotionReport, Questi
 
 class Survey:
     """
-    The questions and reports that one robot knows.
+    The questions and reports known to one robot.
 
-    :param valid_ticks: how long after a question an answer to it counts.
-    :ivar holds: why each robot is held, apart from stops, by its newest report; '': it is not.
+    :param valid_ticks: how long an answer stays valid, measured from the question.
+    :ivar holds: latest reported reason, other than a stop, why each robot is held; '' if it is not.
     """
 
     def __init__(self, robot: str, incarnation: int, valid_ticks: int) -> None:
@@ -25,14 +26,14 @@ class Survey:
         self._incarnation = incarnation
         self._valid = valid_ticks
         self._number = 0
-        # When each question of this robot was asked, while its answers count.
+        # Send times of this robot's unexpired questions.
         self._asked: dict[int, int] = {}
-        # The newest of each other robot, and when it came.
+        # Latest question from each peer, with its arrival time.
         self._questions: dict[str, tuple[Question, int]] = {}
         self._reports: dict[str, MotionReport] = {}
         self.holds: dict[str, str] = {}
         self._reported = 0
-        # What is to be said, or passed on.
+        # Questions and reports waiting to be sent or relayed.
         self._new_questions: dict[str, Question] = {}
         self._new_reports: dict[str, MotionReport] = {}
         self.must_answer = False
@@ -44,16 +45,16 @@ class Survey:
 
     @property
     def has_new_reports(self) -> bool:
-        """Return whether there are reports of others to pass on."""
+        """Return whether there are peer reports to relay."""
         return bool(self._new_reports)
 
     @property
     def has_new_questions(self) -> bool:
-        """Return whether there are questions to ask or to pass on."""
+        """Return whether there are questions to send or relay."""
         return bool(self._new_questions)
 
     def ask(self, now: int) -> int:
-        """Ask all robots; returns the number of the question."""
+        """Queue a question for all robots and return its number."""
         self._asked = {n: at for n, at in self._asked.items() if now - at <= self._valid}
         self._number += 1
         self._asked[self._number] = now
@@ -69,7 +70,7 @@ class Survey:
         members: Collection[str],
         now: int,
     ) -> None:
-        """Take in what others say, as far as it is news, and about members."""
+        """Process received questions and reports, ignoring stale ones and non-members."""
         for question in questions:
             robot = question.robot
             if robot == self._robot or robot not in members:
@@ -91,24 +92,24 @@ class Survey:
                 self.holds[robot] = holds.get(robot, '')
 
     def report(self, motion: Motion, now: int) -> MotionReport:
-        """Return what this robot says of itself, to all who have asked lately."""
+        """Create this robot's report in answer to all recent questions."""
         self._reported += 1
         answers = [each for each, at in self._questions.values() if now - at <= self._valid]
         self.must_answer = False
         return MotionReport(self._robot, self._incarnation, self._reported, motion, tuple(answers))
 
     def take_questions(self) -> tuple[Question, ...]:
-        """Return the questions to ask and to pass on, once."""
+        """Remove and return the questions to send or relay."""
         taken, self._new_questions = self._new_questions, {}
         return tuple(taken.values())
 
     def take_reports(self) -> tuple[MotionReport, ...]:
-        """Return the reports of others to pass on, once."""
+        """Remove and return the peer reports to relay."""
         taken, self._new_reports = self._new_reports, {}
         return tuple(taken.values())
 
     def answered(self, robot: str) -> int:
-        """Return the number of the last question that a robot has answered; 0: none."""
+        """Return the number of the last question that a robot answered, or 0 if none."""
         report = self._reports.get(robot)
         for question in () if report is None else report.answers:
             if (question.robot, question.incarnation) == (self._robot, self._incarnation):
@@ -117,9 +118,9 @@ class Survey:
 
     def motion(self, robot: str, since: int, now: int) -> Motion | None:
         """
-        Return how another robot moves; None: that is not known.
+        Return the motion state of another robot, or None if it is unknown.
 
-        :param since: number of the first question whose answer counts.
+        :param since: lowest question number whose answer is accepted.
         """
         number = self.answered(robot)
         asked_at = self._asked.get(number)

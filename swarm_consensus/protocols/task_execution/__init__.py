@@ -1,8 +1,8 @@
 """
-How a robot carries out a task that it has: whether it takes any, its way to the place, the work.
+Task execution on one robot: availability, driving to the location and doing the work.
 
-Time is given from outside in ns and never runs backward. What drives and works is called by whoever
-has these objects; they say only what is to be called, and judge what comes of it.
+The caller supplies monotonic time in ns and calls the navigator and the work steps. These objects
+only decide what to call and evaluate the results.
 """
 
 from swarm_consensus.protocols.task_execution.duty import Duty, DutySettings

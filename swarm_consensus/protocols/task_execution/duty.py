@@ -1,4 +1,4 @@
-"""Whether a robot may take tasks, by its battery and by how it has fared with the last ones."""
+"""Decides from the battery level and recent failures whether a robot may accept tasks."""
 
 from __future__ import annotations
 
@@ -7,27 +7,27 @@ import math
 from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
-# A battery of which nothing was heard for so long is not known any more.
+# The battery level becomes unknown after this long without a message.
 BATTERY_SILENCE_NS = 60 * SECOND
-# BatteryState.percentage is a fraction, but many drivers publish per cent. A full battery may read
-# a little too high, in either unit.
+# BatteryState.percentage is a fraction, but many drivers publish percent. A full battery may read
+# slightly too high in either unit.
 FULL_MAX = 1.1
-# So many readings in a row above this value show that the low readings are per cent, too.
+# After this many consecutive readings above PERCENT_MIN, low readings also count as percent.
 PERCENT_READINGS, PERCENT_MIN = 3, 2.0
-# The pause after failures doubles up to this.
+# The backoff after failures doubles up to this limit.
 PAUSE_NS_MAX = 60 * SECOND
 
 
 @value
 class DutySettings:
     """
-    When a robot takes tasks.
+    Settings that determine when a robot accepts tasks.
 
-    :param reserve: share of a full battery at which it stops; 0: the battery does not count.
-    :param charged: share from which on it works again.
-    :param range_m: way that it can go on a full battery; 0: not known.
-    :param pause_ns: how long it leaves tasks to others after one that it could not carry out.
-    :param unit: of the battery's percentage: 'fraction', 'percent' or 'auto'.
+    :param reserve: battery fraction at which the robot stops working; 0 ignores the battery.
+    :param charged: battery fraction at which the robot resumes work.
+    :param range_m: driving range on a full battery; 0 if unknown.
+    :param pause_ns: how long the robot declines tasks after it failed to carry one out.
+    :param unit: unit of the battery percentage: 'fraction', 'percent' or 'auto'.
     """
 
     reserve: float = 0.2
@@ -38,7 +38,7 @@ class DutySettings:
 
 
 class Duty:
-    """The state of one robot."""
+    """Availability of one robot for tasks."""
 
     def __init__(self, settings: DutySettings) -> None:
         self._settings = settings
@@ -53,7 +53,7 @@ class Duty:
         self._reason = ''
 
     def battery(self, now_ns: int, percentage: float, charge: float, capacity: float) -> None:
-        """Take in a state of the battery; the numbers are those of sensor_msgs/BatteryState."""
+        """Process a battery reading; the arguments are sensor_msgs/BatteryState fields."""
         if self._silent(now_ns):
             # The driver may have been replaced.
             self._percent_readings = 0
@@ -80,22 +80,22 @@ class Duty:
 
     @property
     def needs_charge(self) -> bool:
-        """Whether the battery was measured below its reserve, and has not been charged since."""
+        """Whether the battery fell below its reserve and has not been charged since."""
         return self._empty
 
     def went_well(self) -> None:
-        """Note that a task was done."""
+        """Record a successful task."""
         self._failures = 0
 
     def went_wrong(self, now_ns: int, reason: str) -> None:
-        """Note that a task could not be carried out: others may, and should have a chance to."""
+        """Record a failed task and back off so that other robots can try it."""
         pause_ns = min(self._settings.pause_ns * 2**self._failures, PAUSE_NS_MAX)
         self._failures = min(self._failures + 1, 10)
         self._paused_until_ns = now_ns + pause_ns
         self._reason = reason
 
     def refusal(self, now_ns: int) -> str:
-        """Return why the robot takes no tasks; '' where it does."""
+        """Return why the robot declines tasks, or '' if it accepts them."""
         if now_ns < self._paused_until_ns:
             return f'it leaves tasks to others for a moment: {self._reason}'
         if not self._settings.reserve or self._heard_ns is None:
@@ -111,9 +111,9 @@ class Duty:
 
     def range_m(self, unlimited_m: float) -> float:
         """
-        Return how far the robot can go before its battery is down to its reserve.
+        Return how far the robot can drive before its battery reaches the reserve.
 
-        :param unlimited_m: where that is not known.
+        :param unlimited_m: value to return if the range is unknown.
         """
         if not self._settings.range_m or self._level is None:
             return unlimited_m

@@ -1,10 +1,10 @@
 """
-One task from the first GO to the report: drive to the place, wait until the work may begin, work.
+Runs one task from GO to the report: drive to the location, wait for the start time, work.
 
-The drive and each work are calls of something that may reject them, give up, hang or die. What is
-reported follows from what is known: a task is done only where the robot was seen at its place and
-every work has succeeded, and a robot that was told to stop has stopped when its calls have ended
-and it was seen at rest. No timeout hands a task on while the robot is seen moving.
+The drive and each work step are calls to servers that may reject, abort, hang or crash. Reports are
+based on observation: a task is done only if the robot was seen at the location and every step
+succeeded. After a stop request, a robot counts as stopped once its calls have ended and it was seen
+at rest. No timeout hands a task over while the robot is seen moving.
 """
 
 from __future__ import annotations
@@ -14,23 +14,23 @@ from enum import Enum
 from swarm_consensus.protocols.values import value
 
 SECOND = 1_000_000_000
-# Number of the call that drives; the works follow it.
+# Index of the navigation call; the work steps follow it.
 DRIVE = 0
 _NONE = -1
-# Pause before a call that does not end is asked to end again.
+# Interval between cancel requests for a call that keeps running.
 CANCEL_AGAIN_NS = SECOND // 2
-# A robot that stands still for so long after its goal was cancelled has stopped, whatever its
-# navigator says or does not say.
+# A robot that is stationary this long after its goal was cancelled counts as stopped, regardless of
+# what its navigator reports.
 CONFIRM_NS = 2 * SECOND
-# Where poses are too rare, too noisy or missing to show rest: how long after the end of its call
-# and its last observed movement a robot keeps the task.
+# If poses are too infrequent, noisy or missing to show rest, a robot keeps the task this long after
+# its call ended and it was last seen moving.
 ROLL_OUT_NS = 2 * SECOND
-# Recoveries extend the stuck timeout up to this factor, since a behaviour tree may retry for ever.
+# Recoveries extend the stuck timeout up to this factor, since a behaviour tree may retry forever.
 RECOVERY_FACTOR = 10
 
 
 class CallEnd(Enum):
-    """How a call has ended; the value completes the sentence that begins with its name."""
+    """Result of a call; the value completes a sentence that starts with the call's name."""
 
     SUCCEEDED = 'has succeeded'
     REJECTED = 'has rejected the goal'
@@ -41,7 +41,7 @@ class CallEnd(Enum):
 
 
 class Outcome(Enum):
-    """What is to be reported of a task."""
+    """Outcome to report for a task."""
 
     DONE = 'done'
     FAILED = 'failed'
@@ -50,7 +50,7 @@ class Outcome(Enum):
 
 @value
 class Result:
-    """How a task has ended at this robot."""
+    """Result of a task on this robot."""
 
     outcome: Outcome
     reason: str = ''
@@ -58,14 +58,14 @@ class Result:
 
 @value
 class Begin:
-    """Begin a call."""
+    """Request to start a call."""
 
     call: int
 
 
 @value
 class Cancel:
-    """Ask a call to end."""
+    """Request to cancel a call."""
 
     call: int
 
@@ -76,15 +76,15 @@ Effect = Begin | Cancel
 @value
 class Plan:
     """
-    What a task takes.
+    Work steps and limits of a task.
 
-    :param works: what people call each work, in order.
-    :param stay_ns: time to stay at the place after the works.
-    :param opens_ns: the work may not begin before, counted from the beginning; 0: at any time.
-    :param closes_ns: the work may not begin after; 0: at any time.
-    :param near_m: who is so near has reached the place.
-    :param stuck_ns: a robot that does not move for so long on its way does not get there.
-    :param work_ns: longest time for each work.
+    :param works: display names of the work steps, in order.
+    :param stay_ns: time to stay at the location after the work steps.
+    :param opens_ns: earliest start of the work, relative to the start of execution; 0 for no limit.
+    :param closes_ns: latest start of the work; 0 for no limit.
+    :param near_m: distance within which the robot has reached the location.
+    :param stuck_ns: time without movement after which the drive fails.
+    :param work_ns: timeout of each work step.
     """
 
     works: tuple[str, ...] = ()
@@ -99,15 +99,15 @@ class Plan:
 @value
 class Sight:
     """
-    What is known of the robot now.
+    Current observed state of the robot.
 
-    :param way_m: from here to the place; None: it does not know where it is.
-    :param resting: it was seen to stand still.
-    :param moved_ns: when it was last seen to move.
-    :param served: the server of the call under way is there.
-    :param turned_ns: when it was last seen to turn.
-    :param recovered_ns: when its navigator last started a recovery.
-    :param taken_over: the navigator executes a goal of another client.
+    :param way_m: distance to the task location; None if the robot's position is unknown.
+    :param resting: whether the robot was seen standing still.
+    :param moved_ns: when the robot was last seen moving.
+    :param served: whether the server of the active call is available.
+    :param turned_ns: when the robot was last seen turning.
+    :param recovered_ns: when the navigator last started a recovery.
+    :param taken_over: whether the navigator is executing another client's goal.
     """
 
     way_m: float | None
@@ -123,7 +123,7 @@ class TaskExecution:
     """
     Carries out one task.
 
-    :ivar result: None until it has ended.
+    :ivar result: the result; None until the task has ended.
     :ivar overdue: why the task is kept although the robot should have stopped by now, or ''.
     """
 
@@ -134,36 +134,36 @@ class TaskExecution:
         self._begun_ns = now_ns
         self._call = _NONE
         self._under_way = False
-        # When the newest call began, or has ended.
+        # Time at which the latest call started or ended.
         self._call_ns = now_ns
         self._end: tuple[CallEnd, str] | None = None
-        # When the work at the place began; None: it has not.
+        # Start time of the work at the location; None if it has not started.
         self._work_ns: int | None = None
-        # What it comes to once the call has ended and the robot is at rest.
+        # Pending result, reported once the call has ended and the robot is at rest.
         self._coming: Result | None = None
         self._coming_ns = 0
         self._cancel_ns = 0
         self._moved = False
 
     def follow(self) -> None:
-        """Have the robot drive to where its task is by now, unless its work there has begun."""
+        """Redirect the robot to the task's new location, unless the work has started."""
         self._moved = self._call == DRIVE and self._work_ns is None
 
     def stop(self, now_ns: int) -> None:
-        """Have the robot stop; the result follows when it has."""
+        """Request a stop; `result` is set once the robot has stopped."""
         self._come_to(Outcome.HANDED_BACK, 'told to stop', now_ns)
 
     def ended(self, call: int, end: CallEnd, reason: str = '') -> None:
-        """Take in how a call has ended; what is said of earlier ones changes nothing any more."""
+        """Record the result of a call; results of earlier calls are ignored."""
         if call == self._call and self._under_way and self._end is None:
             self._end = end, reason
 
     def step(self, now_ns: int, sight: Sight) -> list[Effect]:
-        """Go on as far as that is possible now; returns what is to be called and cancelled."""
+        """Advance as far as possible and return the calls to start or cancel."""
         if self.result is not None:
             return []
         if self._moved and self._coming is None:
-            # A navigator lets go of a goal when it gets the next one.
+            # A navigator drops its current goal when it receives a new one.
             self._moved, self._end = False, None
             self._under_way, self._call_ns = True, now_ns
             return [Begin(DRIVE)]
@@ -182,7 +182,7 @@ class TaskExecution:
         return []
 
     def _roll_out(self, result: Result, now_ns: int, sight: Sight) -> None:
-        """Give the task up once the robot no longer moves for it; all calls have ended."""
+        """Release the task once the robot has stopped moving for it; all calls have ended."""
         if self._call == _NONE or sight.resting:
             self.result = result
         elif now_ns - self._call_ns < ROLL_OUT_NS:
@@ -200,7 +200,7 @@ class TaskExecution:
             self._coming, self._coming_ns = Result(outcome, reason), now_ns
 
     def _wait(self, now_ns: int, sight: Sight) -> list[Effect]:
-        """Wait for the end of a call, for as long as that makes sense."""
+        """Wait for the active call to end; cancel it on a timeout or stop request."""
         drives = self._call == DRIVE
         if self._coming is None:
             if drives and (stuck_s := self._stuck_s(now_ns, sight)):
@@ -225,23 +225,23 @@ class TaskExecution:
         return [Cancel(self._call)]
 
     def _stuck_s(self, now_ns: int, sight: Sight) -> float:
-        """Return the limit that the robot has exceeded without moving; 0: it is not stuck."""
+        """Return the stuck timeout that was exceeded, or 0 if the robot is not stuck."""
         limit_ns = self._plan.stuck_ns
         if sight.recovered_ns > self._call_ns and now_ns - sight.recovered_ns <= limit_ns:
             limit_ns *= RECOVERY_FACTOR
         return limit_ns / SECOND if now_ns - max(sight.moved_ns, self._call_ns) > limit_ns else 0.0
 
     def _judge(self, end: CallEnd, reason: str, now_ns: int) -> None:
-        """Say what the end of a call means for the task."""
+        """Derive the task outcome from the result of a call."""
         drove = self._call == DRIVE
         if end is CallEnd.SUCCEEDED:
             if not drove and self._call == len(self._plan.works) and not self._plan.stay_ns:
-                # Also where it was told to stop: it was too late for that.
+                # The task is done even if a stop was requested: the request came too late.
                 self.result = Result(Outcome.DONE)
             return
         text = f'{self._name()} {end.value}' + (f': {reason}' if reason else '')
-        # The place may be out of reach, which counts against the task. That a navigator is not
-        # ready, or was taken over by a person, is a matter of this robot.
+        # An unreachable location counts against the task. A navigator that is not ready, or that an
+        # operator took over, only concerns this robot.
         failed = not drove or end is CallEnd.ABORTED
         if end is CallEnd.ROBOT_FAULT:
             # A retry repeats the work steps that succeeded, so it must count as an attempt.
@@ -249,7 +249,7 @@ class TaskExecution:
         self._come_to(Outcome.FAILED if failed else Outcome.HANDED_BACK, text, now_ns)
 
     def _go_on(self, now_ns: int, sight: Sight) -> list[Effect]:
-        """Begin what comes next, where nothing is under way."""
+        """Start the next step; no call is active."""
         plan = self._plan
         if self._call == _NONE:
             return self._begin(now_ns)

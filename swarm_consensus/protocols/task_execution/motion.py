@@ -1,4 +1,4 @@
-"""Whether a robot moves, by where it was seen."""
+"""Detects from observed poses whether a robot is moving."""
 
 from __future__ import annotations
 
@@ -6,20 +6,20 @@ from collections import deque
 import math
 
 SECOND = 1_000_000_000
-# A robot rests that has stayed within this for so long, and was seen often enough to tell.
+# A robot is at rest if it stays within these limits for REST_NS, with enough samples.
 REST_NS = 2 * SECOND // 5
 REST_M, REST_RAD = 0.015, 0.05
 REST_SIGHTS = 3
-# What counts as progress: more than a robot sways that tries in vain.
+# Progress thresholds, larger than the sway of a stuck robot.
 MOVED_M, TURNED_RAD = 0.1, 0.25
 
 
 class Motion:
     """
-    Where a robot was in the last moments.
+    Recent poses of a robot.
 
-    :ivar moved_ns: when it was last seen to have got anywhere.
-    :ivar turned_ns: when it was last seen to have turned.
+    :ivar moved_ns: when the robot was last seen making progress.
+    :ivar turned_ns: when the robot was last seen turning.
     """
 
     def __init__(self, now_ns: int) -> None:
@@ -32,17 +32,17 @@ class Motion:
 
     def see(self, now_ns: int, stamp_ns: int, x_m: float, y_m: float, yaw: float) -> None:
         """
-        Take in where the robot was.
+        Record an observed pose.
 
-        :param stamp_ns: when, by the clock of the sensors; the same stamp again says nothing new.
+        :param stamp_ns: sensor timestamp; a sample with a repeated stamp is ignored.
         """
         if self._sights and stamp_ns == self._sights[-1][0]:
             return
         if self._sights and stamp_ns < self._sights[-1][0]:
-            # A simulation began anew.
+            # The simulation restarted.
             self._sights.clear()
         self._sights.append((stamp_ns, x_m, y_m, yaw))
-        # One beyond the window, so that those in it cover all of it.
+        # Keep one sample beyond the window so that the samples span all of it.
         while len(self._sights) > 2 and stamp_ns - self._sights[1][0] >= REST_NS:
             self._sights.popleft()
         self._seen_ns = now_ns
@@ -52,7 +52,7 @@ class Motion:
             self._from_yaw, self.turned_ns = yaw, now_ns
 
     def resting(self, now_ns: int) -> bool:
-        """Return whether the robot was seen to stand still until now."""
+        """Return whether recent poses show the robot standing still."""
         if len(self._sights) < REST_SIGHTS or now_ns - self._seen_ns > REST_NS:
             return False
         last_ns, x_m, y_m, yaw = self._sights[-1]

@@ -1,9 +1,9 @@
 """
-The tasks of a swarm as a state machine of the replicated log: who has which, and how each ended.
+Replicated state machine for the swarm's tasks: their holders and outcomes.
 
-Deterministic: `book.py` is determined by the operations that it is given, in order, and by nothing
-else; equal logs give equal books. Who should get which task is found out elsewhere
-(protocols/allocation); here it is made certain that nobody else has it.
+Deterministic: the state in `book.py` depends only on the sequence of operations, so equal logs
+produce equal books. protocols/allocation decides which robot should get a task; this package
+guarantees that the award is exclusive.
 """
 
 from swarm_consensus.protocols.tasks.book import BookImage, TaskBook

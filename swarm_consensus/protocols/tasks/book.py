@@ -1,19 +1,19 @@
 """
-The book: every task that has not ended, with who has it, and those that ended last.
+The task book: all live tasks with their holders, and the most recently ended tasks.
 
-What holds at every moment, and what it rests on:
+Invariants, and why they hold:
 
-1. A task has holders only by one award, and is awarded only where it has none (`_award`). So no
-   two awards of it are ever worked on at once.
-2. A robot stops being a holder in three ways: it says that it has stopped; a later boot of it goes
-   on duty, which none does before the earlier one has nothing left (runtime/task_duty.py); or its
-   duty ends by committed time. The robot itself counts its duty from when it asked to renew it,
-   on its own clock, and stops before that has run out, so also where nobody hears it.
-3. Where a task that takes several robots loses one of them, the others stop before it is open
-   again, and so do those of a task that is cancelled: STOPPING.
+1. A task's holders all come from one award, and a task is awarded only if it has no holders
+   (`_award`). Two awards of a task are therefore never executed concurrently.
+2. A robot stops being a holder in three ways: it reports that it has stopped; a later boot of it
+   goes on duty, which happens only once the earlier boot has no work left (runtime/task_duty.py);
+   or its duty expires in committed time. The robot times its duty on its own clock from the renewal
+   request and stops before it expires, even when disconnected.
+3. If a multi-robot task loses a robot, the others stop before the task reopens. The holders of a
+   cancelled task also stop first. Meanwhile the task is STOPPING.
 
-Committed time is that of the leases of the key-value store (protocols/keyvalue/leases.py), and a
-duty begins to run out, like a lease, with the first move of time after it was renewed.
+Committed time is the clock of the key-value leases (protocols/keyvalue/leases.py). Like a lease, a
+duty starts counting down at the first time advance after its renewal.
 """
 
 from __future__ import annotations
@@ -43,11 +43,11 @@ from swarm_consensus.protocols.tasks.operations import (
 from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.protocols.values import value
 
-# Bounds of the whole book; part of the state machine, the same on every robot.
+# Task book limits; part of the state machine, so identical on every robot.
 TASKS_MAX = 10_000
 ENDED_MAX = 5_000
 ROBOTS_MAX = 4_096
-# Stands for the end of a duty that does not run out yet.
+# Placeholder end time of a duty whose countdown has not started.
 _NOT_BEGUN = -1
 
 # Robot, incarnation, ttl in ms, end in ms of committed time or -1.
@@ -58,11 +58,11 @@ Changes = list[TaskRecord]
 @value
 class BookImage:
     """
-    A whole book; equal books have equal images.
+    State image of a task book; equal books have equal images.
 
-    :param records: first those that have not ended, in order of their names, then the others, in
-        the order in which they ended.
-    :param duties: in order of the robots' names.
+    :param records: live tasks sorted by name, followed by ended tasks in the order in which they
+        ended.
+    :param duties: duties, sorted by robot name.
     """
 
     records: Annotated[tuple[TaskRecord, ...], Bounds(length_max=TASKS_MAX + ENDED_MAX)] = ()
@@ -70,7 +70,7 @@ class BookImage:
 
 
 class _Duty:
-    """A robot that may have tasks."""
+    """Lease that allows a robot to hold tasks."""
 
     __slots__ = ('end_ms', 'incarnation', 'tasks', 'ttl_ms')
 
@@ -83,11 +83,11 @@ class _Duty:
 
 class TaskBook:
     """
-    The book.
+    Replicated state of all tasks and duties.
 
     :ivar _live: tasks that have not ended.
-    :ivar _ended: the others, in the order in which they ended.
-    :ivar _groups: live tasks of each group, by order.
+    :ivar _ended: ended tasks, in the order in which they ended.
+    :ivar _groups: live tasks of each group, with their order values.
     """
 
     def __init__(self) -> None:
@@ -95,7 +95,7 @@ class TaskBook:
         self._ended: OrderedDict[str, TaskRecord] = OrderedDict()
         self._duties: dict[str, _Duty] = {}
         self._groups: dict[str, dict[str, int]] = {}
-        # Live tasks with an end in committed time.
+        # Live tasks that can expire in committed time.
         self._timed: set[str] = set()
         self._index = 0
         self._now_ms = 0
@@ -103,16 +103,16 @@ class TaskBook:
 
     @property
     def live(self) -> Mapping[str, TaskRecord]:
-        """Return the tasks that have not ended; a view, not to be changed."""
+        """Return a read-only view of the tasks that have not ended."""
         return self._live
 
     @property
     def needs_time(self) -> bool:
-        """Return whether committed time must move for it."""
+        """Return whether the book needs committed time to advance."""
         return bool(self._duties or self._live)
 
     def record(self, name: str) -> TaskRecord | None:
-        """Return a task; None: there is none of this name, or it is forgotten."""
+        """Return a task, or None if the name is unknown or the task was evicted."""
         return self._live.get(name) or self._ended.get(name)
 
     def records(self) -> tuple[TaskRecord, ...]:
@@ -123,14 +123,14 @@ class TaskBook:
         self, prefix: str = '', after: str = '', *, ended: bool, count_max: int
     ) -> tuple[tuple[TaskRecord, ...], bool]:
         """
-        Return tasks in order of their names, and whether there are more behind them.
+        Return a page of tasks sorted by name, and whether more follow.
 
-        A task that is in the book all the time stands in exactly one of the pages that go on after
-        each other, whatever becomes of it meanwhile.
+        A task that stays in the book appears in exactly one of the consecutive pages, even if its
+        status changes.
 
-        :param prefix: of the names.
-        :param after: only names above this one.
-        :param ended: those that have ended, too.
+        :param prefix: name prefix to match.
+        :param after: return only names that sort after this one.
+        :param ended: whether to include ended tasks.
         """
         rows = (self._live, self._ended) if ended else (self._live,)
         names = (n for row in rows for n in row if n > after and n.startswith(prefix))
@@ -139,7 +139,7 @@ class TaskBook:
         return tuple(records), len(found) > count_max
 
     def on_duty(self, robot: str, incarnation: int) -> bool:
-        """Return whether a boot of a robot is on duty."""
+        """Return whether the given boot of a robot is on duty."""
         duty = self._duties.get(robot)
         return duty is not None and duty.incarnation == incarnation
 
@@ -149,7 +149,7 @@ class TaskBook:
         return {robot: duty.incarnation for robot, duty in sorted(self._duties.items())}
 
     def blocked(self, task: Task) -> bool:
-        """Return whether tasks of a lower order in its group have not ended."""
+        """Return whether the task's group has live tasks of a lower order."""
         group = self._groups.get(task.group, {}) if task.group else {}
         return any(order < task.order for order in group.values())
 
@@ -157,11 +157,11 @@ class TaskBook:
 
     def apply(self, index: int, now_ms: int, operation: Operation) -> tuple[TaskResult, Changes]:
         """
-        Do one operation.
+        Apply one operation.
 
-        :param index: log index of its entry.
+        :param index: log index of the operation.
         :param now_ms: committed time.
-        :returns: what came of it, and the tasks that it changed, in order.
+        :returns: the result and the changed tasks, in order.
         """
         self._index, self._now_ms, self._changes = index, now_ms, []
         if isinstance(operation, AddTask):
@@ -177,7 +177,7 @@ class TaskBook:
         return result, self._changes
 
     def elapse(self, index: int, now_ms: int) -> Changes:
-        """Move committed time; returns the tasks that this changed, in order."""
+        """Advance committed time and return the changed tasks, in order."""
         self._index, self._now_ms, self._changes = index, now_ms, []
         for robot, duty in sorted(self._duties.items()):
             if duty.end_ms == _NOT_BEGUN:
@@ -193,7 +193,7 @@ class TaskBook:
     def move(
         self, index: int, now_ms: int, moves: Iterable[TaskMove]
     ) -> tuple[TaskResult, Changes]:
-        """Put tasks elsewhere; those that have ended stay where they are."""
+        """Move tasks to new locations, ignoring tasks that have ended."""
         self._index, self._now_ms, self._changes = index, now_ms, []
         for move in moves:
             record = self._live.get(move.task)
@@ -303,7 +303,7 @@ class TaskBook:
             done = (*record.done, robot)
             record = replace(record, holders=left, done=done)
             if len(done) == record.task.robots:
-                # Where it was to stop, it was too late for that: it is done.
+                # The task is done even if it was STOPPING: the stop came too late.
                 self._change(record, TaskStatus.DONE, report.reason)
             elif record.status is TaskStatus.STOPPING:
                 self._stop(record, record.then, record.reason)
@@ -341,7 +341,7 @@ class TaskBook:
             )
 
     def _stop(self, record: TaskRecord, then: TaskStatus, reason: str) -> None:
-        """Have a task become something once nobody is at work on it."""
+        """Change a task to status `then` once it has no holders."""
         if record.holders:
             self._change(replace(record, then=then), TaskStatus.STOPPING, reason)
         else:
@@ -387,21 +387,21 @@ class TaskBook:
             if not group:
                 del self._groups[task.group]
 
-    # -- images -----------------------------------------------------------------------------------
+    # -- state images ------------------------------------------------------------------------------
 
     def image(self) -> BookImage:
-        """Return the whole book."""
+        """Return the state image of the book."""
         duties = [(n, d.incarnation, d.ttl_ms, d.end_ms) for n, d in sorted(self._duties.items())]
         return BookImage(self.records(), tuple(duties))
 
     @classmethod
     def restored(cls, image: BookImage, index: int, now_ms: int) -> TaskBook:
         """
-        Return the book of an image.
+        Restore a book from a state image.
 
-        :param index: log index at which it was taken.
+        :param index: log index of the image.
         :param now_ms: committed time.
-        :raises ImageError: where the image contradicts itself.
+        :raises ImageError: if the image is inconsistent.
         """
         self = cls()
         self._restore_duties(image.duties, now_ms)

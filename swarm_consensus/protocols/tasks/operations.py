@@ -1,4 +1,4 @@
-"""What can be asked of the book of tasks, and what comes back."""
+"""Task book operations and their results."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from swarm_consensus.protocols.allocation.values import (
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.values import value
 
-# The bounds are part of the state machine: they are the same on every robot.
+# These limits are part of the state machine, so they are identical on every robot.
 REASON_CHARACTERS_MAX = 512
 ATTEMPTS_MAX = 1_000
 TTL_MS_MAX = 3_600_000
@@ -28,11 +28,11 @@ _Reason = Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
 @value
 class AddTask:
     """
-    Make a task open.
+    Operation that adds an open task.
 
-    :param task: its times in ms from when it is added, 0: none; in the book they are times of the
-        task clock.
-    :param attempts_max: the task is FAILED after so many failures.
+    :param task: the task, with times in ms from when it is added (0 if unset); the book converts
+        them to task clock times.
+    :param attempts_max: number of failures after which the task is FAILED.
     """
 
     task: Task
@@ -41,7 +41,7 @@ class AddTask:
 
 @value
 class AddTaskWithData:
-    """Make a task open that says more to the programs of users; see `decision/task_data.py`."""
+    """Operation that adds a task with user data; see `decision/task_data.py`."""
 
     add: AddTask
     data: bytes
@@ -50,10 +50,10 @@ class AddTaskWithData:
 @value
 class AddTaskAtObject:
     """
-    Make a task open that is where an object of the map is; see `decision/task_objects.py`.
+    Operation that adds a task at a map object; see `decision/task_objects.py`.
 
-    :param object: its id.
-    :param data: as in AddTaskWithData; b'': none.
+    :param object: id of the object.
+    :param data: user data as in AddTaskWithData; b'' if there is none.
     """
 
     add: AddTask
@@ -64,10 +64,10 @@ class AddTaskAtObject:
 @value
 class TaskMove:
     """
-    Where a task at an object is now.
+    New location of a task that is attached to an object.
 
-    :param object: id of the object by now.
-    :raises AllocationError: a place that cannot be.
+    :param object: current id of the object.
+    :raises AllocationError: if the location is out of range.
     """
 
     task: _Id
@@ -83,14 +83,14 @@ class TaskMove:
 
 @value
 class MoveTasks:
-    """Put tasks elsewhere, as the objects that they are at have moved."""
+    """Operation that relocates tasks whose objects have moved."""
 
     moves: Annotated[tuple[TaskMove, ...], Bounds(length_max=MOVES_MAX)]
 
 
 @value
 class CancelTask:
-    """End a task; robots that have it stop first."""
+    """Operation that cancels a task; its holders stop first."""
 
     task: _Id
     reason: _Reason = ''
@@ -99,11 +99,11 @@ class CancelTask:
 @value
 class Renew:
     """
-    Go on duty, or stay on it: the robot may be given tasks, and keeps those that it has.
+    Operation that starts or renews a robot's duty, so that it can get and keep tasks.
 
-    :param incarnation: boot of the robot; what an earlier boot had is open again.
-    :param ttl_ms: how long that holds without another one, in committed time, counted from when
-        it is asked for, or later; 0: the robot has stopped, and gives back all that it has.
+    :param incarnation: boot of the robot; tasks held by an earlier boot are reopened.
+    :param ttl_ms: duration of the duty in committed time, starting no earlier than the request; 0
+        means that the robot has stopped and releases all its tasks.
     """
 
     robot: _Id
@@ -114,10 +114,10 @@ class Renew:
 @value
 class Award:
     """
-    Give a task to robots.
+    Operation that awards a task to robots.
 
-    :param revision: only if the task stands at this revision.
-    :param robots: (robot, incarnation) of as many as it takes; all must be on duty.
+    :param revision: expected revision of the task.
+    :param robots: (robot, incarnation) for each robot the task needs; all must be on duty.
     """
 
     task: _Id
@@ -126,21 +126,21 @@ class Award:
 
 
 class ReportKind(IntEnum):
-    """What a robot reports about a task that it has; the numbers are on the wire."""
+    """Kind of report about a held task; the numbers are part of the wire format."""
 
     STARTED = 1
     DONE = 2
     FAILED = 3
-    STOPPED = 4  # it does nothing for it any more, as it was told, or cannot go on
+    STOPPED = 4  # the robot stopped working on the task, on request or because it cannot continue
 
 
 @value
 class Report:
     """
-    Say what has become of a task.
+    Operation that reports a robot's progress on a task.
 
-    :param award: number of the award by which the robot has it.
-    :param robot: who says so; it has stopped, unless it is STARTED.
+    :param award: number of the award under which the robot holds the task.
+    :param robot: the reporting robot; it has stopped unless `kind` is STARTED.
     """
 
     task: _Id
@@ -154,27 +154,28 @@ Operation = AddTask | CancelTask | Renew | Award | Report
 
 
 class TaskResultStatus(IntEnum):
-    """The result of an operation; the numbers are in snapshots."""
+    """Result status of an operation; the numbers are stored in snapshots."""
 
     DONE = 1
-    CONFLICT = 2  # the task does not stand as expected; the result says at which revision it does
-    NOT_FOUND = 3  # there is no such task, or it has ended so long ago that it is forgotten
-    EXISTS = 4  # there is a task of this name
-    FULL = 5  # there are too many tasks, or robots
-    INVALID = 6  # the number of robots is not what the task takes, or one stands twice
-    NOT_ON_DUTY = 7  # a robot is not on duty, or was booted since
-    BLOCKED = 8  # tasks of a lower order in its group have not ended
-    ENDED = 9  # it has ended already
-    SESSION_EXPIRED = 10  # whether it happened before is forgotten; now it did not
+    CONFLICT = 2  # the task is not in the expected state; the result has its current revision
+    NOT_FOUND = 3  # the task does not exist, or has ended and been evicted
+    EXISTS = 4  # a task with this name already exists
+    FULL = 5  # too many tasks or robots
+    INVALID = 6  # wrong number of robots for the task, or a duplicate robot
+    NOT_ON_DUTY = 7  # a robot is off duty or has rebooted
+    BLOCKED = 8  # lower-order tasks in the same group have not ended
+    ENDED = 9  # the task has already ended
+    SESSION_EXPIRED = 10  # not applied now; unknown whether it was applied earlier
 
 
 @value
 class TaskResult:
     """
-    What one operation did.
+    Result of one operation.
 
-    :param index: log index of the entry that did it.
-    :param revision: of the task afterwards; 0: there is no such task, or it is about none.
+    :param index: log index of the operation.
+    :param revision: revision of the task after the operation; 0 if the task does not exist or none
+        is involved.
     """
 
     status: TaskResultStatus

@@ -1,4 +1,4 @@
-"""One task as the book has it."""
+"""The task book's record of one task."""
 
 from __future__ import annotations
 
@@ -15,40 +15,40 @@ _Team = Bounds(length_max=TEAM_MAX)
 
 
 class TaskStatus(IntEnum):
-    """The status of a task; the numbers are in snapshots and in msg/TaskState.msg."""
+    """Status of a task; the numbers are used in snapshots and in msg/TaskState.msg."""
 
     OPEN = 1
     AWARDED = 2
     STARTED = 3
-    STOPPING = 4  # robots that have it are to stop; what comes then stands in `then`
+    STOPPING = 4  # the holders must stop; `then` is the next status
     DONE = 5
     FAILED = 6
     CANCELLED = 7
-    EXPIRED = 8  # nobody could begin it in time
+    EXPIRED = 8  # no robot could start the task in time
 
     @property
     def ended(self) -> bool:
-        """Whether nothing will become of it any more."""
+        """Whether the status is final."""
         return self >= TaskStatus.DONE
 
 
 @value
 class TaskRecord:
     """
-    A task with what has become of it.
+    A task and its current state.
 
-    :param task: its times are times of the task clock.
-    :param revision: changes since it was added, from 1.
-    :param added_index: log index of the entry that added it.
-    :param changed_index: log index of its last change.
-    :param added_ms: when it was added, of the task clock; `changed_ms` likewise.
-    :param award: log index of the award in force, which numbers it; 0: nobody has it.
-    :param robots: (robot, incarnation) to whom it was awarded last.
-    :param holders: those of them that may be at work on it still.
-    :param done: those of them that have done their part.
-    :param failures: how often robots have failed.
-    :param then: what it becomes when the last holder has stopped, where it is STOPPING.
-    :param reason: why it stands as it does, in words.
+    :param task: the task, with times on the task clock.
+    :param revision: change counter, starting at 1.
+    :param added_index: log index at which the task was added.
+    :param changed_index: log index of the last change.
+    :param added_ms: task clock time at which the task was added; `changed_ms` uses the same clock.
+    :param award: number (log index) of the current award; 0 if the task has no holders.
+    :param robots: (robot, incarnation) pairs of the latest award.
+    :param holders: awarded robots that may still be working on the task.
+    :param done: awarded robots that have finished their part.
+    :param failures: number of failed attempts.
+    :param then: next status of a STOPPING task once its last holder has stopped.
+    :param reason: human-readable reason for the status.
     """
 
     task: Task

@@ -11,7 +11,7 @@ from swarm_consensus.simulation.embedded import model, physics
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M, Arena, Thing, Wall
 
 ACCELERATION_MPS2, TURN_ACCELERATION_RADPS2 = 2.0, 8.0
-# The camera that sees the whole arena: x, y, z, roll, pitch, yaw; its image; its horizontal angle.
+# Pose (x, y, z, roll, pitch, yaw), image size and horizontal field of view of the overview camera.
 OVERVIEW_POSE = (WIDTH_M / 2, -3.6, 10.5, 0.0, 0.98, math.pi / 2)
 OVERVIEW_SIZE, OVERVIEW_FOV = (640, 420), 0.94
 OVERVIEW_TOPIC, OVERVIEW_RATE_HZ = '/gazebo/overview', 2.0
@@ -67,7 +67,7 @@ def robot(aspect: float) -> Element:
     """
     Return the robot; `robot_model.configure` adds image sizes and rates.
 
-    :param aspect: width of the images over their height.
+    :param aspect: image width divided by height.
     """
     fov = 2 * math.atan(aspect * math.tan(math.radians(model.CAMERA_FOV_DEG) / 2))
     pitch = math.atan(model.CAMERA_DOWN)
@@ -128,7 +128,7 @@ def robot(aspect: float) -> Element:
 
 
 def _wheel(side: str, sign: int) -> str:
-    # A cylinder would touch the floor with its edge, which falsifies the odometry's track width.
+    # A cylinder would touch the floor with its edge, which distorts the odometry's track width.
     contact, tyre = _geometry('sphere', model.WHEEL_M), _geometry('cylinder', model.WHEEL_M, 0.03)
     return f"""
   <link name="{side}_wheel">

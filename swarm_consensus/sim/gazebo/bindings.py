@@ -19,7 +19,7 @@ class Bindings:
 
     def __init__(self) -> None:
         gazebo = installation.find()
-        # Last, because that directory may hold other versions of numpy and protobuf.
+        # Append it last, because that directory may contain other versions of numpy and protobuf.
         sys.path.append(str(gazebo.bindings))
         transport, self._messages = installation.modules(gazebo.version)
         self.transport: Any = import_module(transport)

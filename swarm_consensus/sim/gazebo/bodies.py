@@ -1,4 +1,4 @@
-"""The latest true pose, odometry and scan of each robot in Gazebo. No ROS."""
+"""The latest true pose, odometry and scan of each robot in Gazebo; does not need ROS."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Bodies:
         self._scans[robot] = time_s, ranges
 
     def take_pair(self, robot: str) -> tuple[float, Pose, Pose] | None:
-        """Return time, true pose and odometry for the newest unused odometry that has both."""
+        """Return (time, true pose, odometry) for the newest unused odometry with ground truth."""
         truth, waiting, newest = self._truth.get(robot), self._odometry[robot], None
         while truth and waiting and waiting[0][0] <= truth[-1][0]:
             newest = waiting.popleft()

@@ -17,7 +17,7 @@ _TOPICS = ('ros_topic_name', 'gz_topic_name')
 
 
 def from_gazebo(topic: str, ros_type: str, gz_type: str) -> Entry:
-    """Return the entry of a topic that has the same name on both sides."""
+    """Return the entry for a topic that has the same name on both sides."""
     types = {'ros_type_name': ros_type, 'gz_type_name': gz_type}
     return {**dict.fromkeys(_TOPICS, topic), **types, 'direction': GZ_TO_ROS}
 
@@ -26,7 +26,7 @@ def expand(template: str, namespaces: Sequence[str], renamed: Mapping[str, str])
     """
     Return the entries of a configuration; one with `{namespace}` is repeated for each robot.
 
-    Keys that are not checked here go to the bridge as they are: they vary with its version.
+    Unchecked keys are passed to the bridge unchanged, since they depend on its version.
 
     :param renamed: new names of ROS topics.
     :raises ValueError: the configuration is invalid.

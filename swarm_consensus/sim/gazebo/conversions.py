@@ -1,4 +1,4 @@
-"""Converts between the messages of Gazebo and ROS, with the results of ros_gz_bridge."""
+"""Converts messages between Gazebo and ROS, with the same results as ros_gz_bridge."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 from tf2_msgs.msg import TFMessage
 
-# ROS encodings by the numbers of gz.msgs.PixelFormatType.
+# ROS encoding for each gz.msgs.PixelFormatType value.
 _ENCODINGS = {1: 'mono8', 2: 'mono16', 3: 'rgb8', 4: 'rgba8', 5: 'bgra8', 8: 'bgr8', 13: '32FC1'}
 _DISTORTION_MODELS = ('plumb_bob', 'rational_polynomial', 'equidistant')
 
@@ -91,8 +91,8 @@ def _camera_info(source: Any, target: CameraInfo) -> None:
     target.r, target.p = list(source.rectification_matrix), list(source.projection.p)
 
 
-# By direction, ROS type and Gazebo type: the ROS class, and a function of (source, target) that
-# raises ValueError for a message that cannot be converted.
+# Maps (direction, ROS type, Gazebo type) to the ROS class and a converter of (source, target),
+# which raises ValueError if a message cannot be converted.
 CONVERSIONS: dict[tuple[str, str, str], tuple[type, Callable[[Any, Any], None]]] = {
     ('GZ_TO_ROS', 'rosgraph_msgs/msg/Clock', 'gz.msgs.Clock'): (Clock, _clock),
     ('GZ_TO_ROS', 'nav_msgs/msg/Odometry', 'gz.msgs.Odometry'): (Odometry, _odometry),

@@ -22,7 +22,7 @@ SPACING_M, CLEARANCE_M = 0.8, 0.3
 LOW_M, HIGH_M = 0.03, 0.4
 # The navigator's map extends this far beyond the start positions.
 MARGIN_M = 15.0
-# The width by which the rectangles of a diagonal wall may exceed it.
+# Maximum width by which the rectangles that cover a diagonal wall may overhang it.
 SLICE_M = 0.2
 
 
@@ -30,7 +30,7 @@ def arena_of(world: Element, robots: Sequence[str], starts: Sequence[Pose]) -> A
     """
     Return the floor plan of a world.
 
-    :param starts: empty: free places on rings around the origin.
+    :param starts: start poses; if empty, free positions on rings around the origin are used.
     :raises ValueError: a start position is occupied, or a pose or size is invalid.
     """
     walls = tuple(_obstacles(world, sdf.transform()))
@@ -43,14 +43,14 @@ def arena_of(world: Element, robots: Sequence[str], starts: Sequence[Pose]) -> A
 
 
 def is_complete(world: Element) -> bool:
-    """Return whether the floor plan has all obstacles of a world."""
+    """Return whether the floor plan includes all obstacles of a world."""
     shapes = {shape.tag for shape in world.iterfind('.//collision/geometry/*')}
     known = {'plane', 'box', 'cylinder', 'sphere', 'cone'}
     return world.find('.//include') is None and shapes <= known
 
 
 def _free_places(arena: Arena, count: int) -> list[Pose]:
-    """Return one place at the origin, up to 6 around it, up to 12 around those, and so on."""
+    """Return free positions: one at the origin, up to 6 around it, then 12, and so on."""
     found: list[Pose] = []
     ring = 0
     while len(found) < count:

@@ -49,7 +49,8 @@ class _Route:
             )
         self._ros_type, self._convert = CONVERSIONS[direction, ros_name, gz_name]
         self._gz_type = gazebo.message(gz_name)
-        # A node for each route, because `unsubscribe` removes all of a node's callbacks of a topic.
+        # Use one node per route, because `unsubscribe` removes all of a node's callbacks for a
+        # topic.
         self._gz_node, self._options = gazebo.transport.Node(), gazebo.transport.SubscribeOptions()
         self._reported = self._subscribed = False
         # Gazebo's thread must not publish once the route is closed.
@@ -71,12 +72,12 @@ class _Route:
             )
 
     def follow_demand(self) -> None:
-        """Subscribe to a lazy topic only while ROS does: Gazebo renders only for subscribers."""
+        """Subscribe to a lazy topic only while it has ROS subscribers, to avoid rendering."""
         if self._subscription is None:
             self._subscribe(not self._entry.get('lazy') or self._publisher.get_subscription_count())
 
     def close(self) -> None:
-        """Destroy the entities."""
+        """Destroy the route's publisher or subscription."""
         if self._subscription is None:
             self._subscribe(False)
             self._node.destroy_publisher(self._publisher)
@@ -111,7 +112,7 @@ class _Route:
 
 
 class GazeboBridge(ManagedNode):
-    """The bridge."""
+    """Node that bridges topics between Gazebo and ROS."""
 
     def __init__(self) -> None:
         super().__init__(GAZEBO_BRIDGE)
@@ -142,7 +143,7 @@ class GazeboBridge(ManagedNode):
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run gazebo_bridge; returns the exit code."""
+    """Run gazebo_bridge and return the exit code."""
     return program(GazeboBridge, GAZEBO_BRIDGE, __doc__, PARAMETERS, arguments)
 
 

@@ -49,12 +49,12 @@ PARAMETERS = (
     *(replace(each, tunable=False) for each in SIMULATION_PARAMETERS),
     Parameter('directory', '', "Directory with the floor plan and robots' models.", required=True),
 )
-# A problem is logged once it has lasted for this many reports; Gazebo takes some seconds to start.
+# A problem is logged once it has lasted for this many reports; Gazebo takes a few seconds to start.
 REPORTS_BEFORE_LOG = 15
 
 
 class GazeboNode(WorldNode):
-    """The services of the world, fed by the bridge's topics."""
+    """Node that provides the world's services from the bridge's topics."""
 
     def __init__(self) -> None:
         super().__init__(GAZEBO_NODE)
@@ -105,7 +105,7 @@ class GazeboNode(WorldNode):
         self._unbraked = set(self._robots)
 
     def deactivate(self) -> None:
-        """Stop the robots: Gazebo runs on, and its drives keep the last command."""
+        """Stop the robots: Gazebo keeps running, and its drives hold the last command."""
         if self._navigation is not None:
             for robot in self._robots:
                 self._navigation.brake(robot)
@@ -203,7 +203,7 @@ def _static(parent: str, child: str, pose: Transform) -> TransformStamped:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Run gazebo_node; returns the exit code."""
+    """Run gazebo_node and return the exit code."""
     return program(GazeboNode, GAZEBO_NODE, __doc__, PARAMETERS, arguments)
 
 

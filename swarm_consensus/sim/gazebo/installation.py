@@ -37,7 +37,7 @@ sys.exit(not any(egl.eglInitialize(each, None, None) for each in displays))
 
 
 class NotInstalledError(ValueError):
-    """There is no usable Gazebo, and `make gazebo` would help."""
+    """No usable Gazebo was found; `make gazebo` installs one."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(f'{reason}: run `make gazebo`, or see docs/gazebo.md')
@@ -62,7 +62,7 @@ class Gazebo:
 
     @property
     def environment(self) -> dict[str, str]:
-        """Variables for the server and the window."""
+        """Environment variables for the server and the GUI."""
         return _environment(self.prefix)
 
     @property
@@ -77,7 +77,7 @@ class Gazebo:
 
     @property
     def bindings_environment(self) -> dict[str, str]:
-        """Variables for a Python process that imports the bindings."""
+        """Environment variables for a Python process that imports the bindings."""
         variables = {VARIABLE: str(self.prefix)}
         # numpy and rclpy would load the system's C++ library first, which may be too old.
         if (library := self.prefix / 'lib' / 'libstdc++.so.6').is_file():
@@ -86,9 +86,9 @@ class Gazebo:
 
     def egl_environment(self) -> dict[str, str]:
         """
-        Return the variables with which EGL works: the system's drivers, or else conda's Mesa.
+        Return the environment for a working EGL driver: the system's, or conda's Mesa.
 
-        :raises ValueError: there is no working driver; the server would crash.
+        :raises ValueError: if no driver works; the server would crash.
         """
         own = self.prefix / 'lib' / 'libEGL.so.1'
         probe = sys.executable, '-I', '-S', '-c', _EGL_PROBE, str(own) if own.exists() else own.name
@@ -103,7 +103,7 @@ class Gazebo:
         )
 
     def find_world(self, name: str) -> Path:
-        """Return the path of a world, which is searched for as `gz sim` does."""
+        """Return the path of a world, using the same search path as `gz sim`."""
         directories = [Path(), *map(Path, self.environment['GZ_SIM_RESOURCE_PATH'].split(':'))]
         for share in (self.prefix / 'share' / 'gz', *map(Path, _paths('GZ_CONFIG_PATH'))):
             directories += share.glob('gz-sim*/worlds')
@@ -119,9 +119,9 @@ def modules(version: int) -> tuple[str, str]:
 
 def find(*, bindings: bool = True) -> Gazebo:
     """
-    Return the Gazebo that SWARM_GAZEBO names, or else the one on the PATH, or else the local one.
+    Find Gazebo: in SWARM_GAZEBO if set, otherwise on the PATH or in the local build.
 
-    :param bindings: whether it must have Python bindings.
+    :param bindings: whether Python bindings are required.
     :raises ValueError: there is no usable Gazebo; the message says what to install.
     """
     problem = 'Gazebo is not installed'
@@ -144,7 +144,7 @@ def find(*, bindings: bool = True) -> Gazebo:
 
 
 def network_environment(network: Network) -> dict[str, str]:
-    """Return the variables that confine Gazebo as DDS is confined; the user's own values win."""
+    """Return variables that isolate Gazebo's network like DDS; user values take priority."""
     domain = network.domain_id if network.domain_id >= 0 else os.environ.get('ROS_DOMAIN_ID') or 0
     variables = {'GZ_PARTITION': f'{socket.gethostname()}:swarm_{domain}'}
     if network.discovery in ('localhost', 'off'):
@@ -171,7 +171,7 @@ def _version(prefix: Path) -> int:
 def _environment(prefix: Path) -> dict[str, str]:
     libraries = _paths('LD_LIBRARY_PATH')
     if sys.prefix != sys.base_prefix:
-        # The ROS wheels bring their own builds of libraries that Gazebo uses, too.
+        # The ROS wheels bundle their own builds of libraries that Gazebo also uses.
         libraries = [each for each in libraries if not Path(each).is_relative_to(sys.prefix)]
     paths = {
         'PATH': [str(prefix / 'bin'), *_paths('PATH')],
@@ -183,7 +183,8 @@ def _environment(prefix: Path) -> dict[str, str]:
         kind = 'SYSTEM_PLUGIN' if attribute == 'plugin_path' else 'RESOURCE'
         paths[f'GZ_SIM_{kind}_PATH'].append(path)
     if (prefix / 'conda-meta').is_dir():
-        # These replace `conda activate`, and the settings of a sourced ROS with another Gazebo.
+        # These replace `conda activate` and override the settings of a sourced ROS with another
+        # Gazebo.
         paths['OGRE2_RESOURCE_PATH'] = [str(prefix / 'lib' / 'OGRE-Next')]
         paths['GZ_CONFIG_PATH'] = [str(prefix / 'share' / 'gz')]
     return {name: os.pathsep.join(entries) for name, entries in paths.items()}

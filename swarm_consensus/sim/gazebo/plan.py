@@ -1,4 +1,4 @@
-"""From a swarm.yaml to the files and processes of a Gazebo run, for `swarm sim` and launch."""
+"""Derives the files and processes of a Gazebo run from swarm.yaml, for `swarm sim` and launch."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from swarm_consensus.sim.gazebo.bodies import AGE_MAX_S
 from swarm_consensus.sim.gazebo.installation import Gazebo, has_display, network_environment
 from swarm_consensus.simulation.embedded.arena import Arena
 
-# The hyphen keeps this name apart from the robots' files.
+# The hyphen prevents a clash with the robots' file names.
 WORLD_FILE, BRIDGE_FILE = 'the-world.sdf', 'bridge.yaml'
 DROP_M = 0.02
 _OPEN_RADIO: Mapping[str, Value] = {'radio_range': 1000.0, 'radio_wall': 0.0}
@@ -34,11 +34,12 @@ _OPEN_RADIO: Mapping[str, Value] = {'radio_range': 1000.0, 'radio_wall': 0.0}
 @value
 class Options:
     """
-    How to run Gazebo.
+    Options of a Gazebo run.
 
-    :param world: the user's SDF world; empty: the arena of the section `simulation`.
-    :param model: the user's SDF robot; empty: the arena's, or models/swarm_robot in another world.
-    :param bridge: the user's bridge configuration; empty: launch/gazebo_bridge.yaml.
+    :param world: the user's SDF world; if empty, the arena from the `simulation` section.
+    :param model: the user's SDF robot; if empty, the arena's robot, or models/swarm_robot in a
+        custom world.
+    :param bridge: the user's bridge configuration; if empty, launch/gazebo_bridge.yaml.
     :param ros_gz: use ros_gz_bridge instead of gazebo_bridge.
     :param overview: add a camera that sees the whole arena.
     """
@@ -54,11 +55,11 @@ class Options:
 @value
 class Plan:
     """
-    What to start.
+    The nodes and programs to start.
 
     :param nodes: gazebo_node, the bridge, and the robots' nodes.
-    :param programs: processes that are no nodes.
-    :param notes: lines to show the user, such as settings without effect.
+    :param programs: processes that are not ROS nodes.
+    :param notes: messages for the user, e.g. about settings that have no effect.
     """
 
     nodes: tuple[NodeSpec, ...]
@@ -68,7 +69,7 @@ class Plan:
 
 def prepare(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> Plan:
     """
-    Write world, models and bridge configuration into a directory, and return what to start.
+    Write the world, models and bridge configuration, and return the launch plan.
 
     :raises ValueError: a file or setting is invalid, or Gazebo cannot render here.
     """
@@ -79,7 +80,7 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> 
     namespaces = settings.namespaces_from(values)
     root, arena = _world(values, gazebo, options)
     world = sdf.only(root, 'world')
-    # A user's world keeps its own settings, unless swarm.yaml names others.
+    # A user's world keeps its own settings unless swarm.yaml overrides them.
     applied = swarm.simulation if options.world else values
     model = _model(values, applied, options)
     notes = list(_notes(swarm.simulation, world, options))
@@ -173,7 +174,7 @@ def _bridge_entries(
 def _nodes(
     sim_node: NodeSpec, gazebo: Gazebo, network: dict[str, str], options: Options, directory: Path
 ) -> Iterator[NodeSpec]:
-    """Yield the two nodes that take the place of sim_node."""
+    """Yield the two nodes that replace sim_node."""
     base = replace(sim_node, room='sim.gazebo', essential=True)
     parameters = {**base.parameters, 'directory': str(directory)}
     yield replace(base, executable=GAZEBO_NODE, name=GAZEBO_NODE, parameters=parameters)
@@ -194,7 +195,7 @@ def _nodes(
 def _programs(
     gazebo: Gazebo, network: dict[str, str], options: Options, directory: Path, renders: bool
 ) -> Iterator[Command]:
-    """Yield server and window as two commands: started as one, they outlive a killed parent."""
+    """Yield separate server and GUI commands; a combined one outlives a killed parent."""
     if options.gui and not has_display():
         raise ValueError("there is no display for Gazebo's window: DISPLAY is not set")
     environment = gazebo.environment | network

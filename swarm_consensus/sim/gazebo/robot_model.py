@@ -1,4 +1,4 @@
-"""A robot's SDF model: its own topics and frames, the `simulation` settings, its sensor mounts."""
+"""Adapts a robot's SDF model: topics, frames, `simulation` settings and sensor mounts."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from swarm_consensus.sim.gazebo import sdf
 
 GROUND_TRUTH = 'ground_truth'
 TRUTH_RATE_HZ = 20.0
-# Each setting of `simulation` that belongs to the model: the element that it applies to, and where.
+# For each model-related `simulation` setting: the element it applies to and the path within it.
 _CAMERAS, _LIDARS, _DRIVE = './/sensor[camera]', './/sensor[lidar]', './/plugin[left_joint]'
 SETTINGS = {
     'image_width': (_CAMERAS, 'camera/image/width'),
@@ -24,14 +24,14 @@ SETTINGS = {
 }
 _TOPICS = ('topic', 'odom_topic', 'tf_topic')
 _FRAMES = ('frame_id', 'child_frame_id', 'gz_frame_id')
-# From a camera's body to its image: z ahead, x right, y down (REP 103).
+# Transform from the camera body to the optical frame: z forward, x right, y down (REP 103).
 _OPTICAL = sdf.transform(0.0, 0.0, 0.0, -math.pi / 2, 0.0, -math.pi / 2)
-# Gazebo takes a rate of 0 as "every step".
+# Gazebo interprets a rate of 0 as "every step".
 _NEVER_HZ = 1e-9
 
 
 def configure(root: Element, values: Mapping[str, Value]) -> None:
-    """Apply those of SETTINGS that `values` has. A sensor with a rate of 0 is removed."""
+    """Apply the SETTINGS present in `values`. A sensor with a rate of 0 is removed."""
     for key, (owners, path) in SETTINGS.items():
         for owner in root.findall(owners) if key in values else ():
             if values[key] or owner.tag != 'sensor':
@@ -46,8 +46,8 @@ def instance(template: Element, robot: str, namespace: str, version: int) -> Ele
 
     Relative topics move into the namespace, and frames get the robot's name as a prefix.
 
-    :param version: of Gazebo; version 9 renamed `gz_frame_id` to `frame_id`.
-    :raises ValueError: the template is no SDF with one model.
+    :param version: Gazebo major version; version 9 renamed `gz_frame_id` to `frame_id`.
+    :raises ValueError: if the template is not an SDF file with exactly one model.
     """
     root = copy.deepcopy(template)
     model = sdf.only(root, 'model')
@@ -115,7 +115,7 @@ def description(model: Element) -> str:
 
 
 def _base(model: Element) -> tuple[str, Transform]:
-    """Return the frame that the odometry moves, and its pose in the model."""
+    """Return the odometry's child frame and its pose in the model."""
     prefix = f'{model.get("name")}/'
     links = [link.get('name', '') for link in model.findall('link')] or ['base_link']
     link = model.findtext('.//plugin/child_frame_id', links[0]).removeprefix(prefix)

@@ -56,7 +56,7 @@ def write(root: Element, path: Path) -> None:
 
 def only(root: Element, tag: str) -> Element:
     """
-    Return the one <world> or <model> of a file.
+    Return the single <world> or <model> element of a file.
 
     :raises ValueError: there is not exactly one.
     """
@@ -75,7 +75,7 @@ def put(parent: Element, path: str, content: object) -> None:
 
 
 def numbers(*values: float) -> str:
-    """Return numbers as the text of an element."""
+    """Format numbers as element text."""
     return ' '.join(f'{each + 0.0:.9g}' for each in values)
 
 
@@ -118,7 +118,7 @@ def pose_in(
     """
     Return the pose of an element in a model or world.
 
-    :param parent: the frame that applies without `relative_to`; empty: the scope itself.
+    :param parent: default frame if `relative_to` is not set; empty means the scope itself.
     :raises ValueError: a pose is invalid.
     """
     pose = element.find('pose')

@@ -1,8 +1,8 @@
 """
-The agreement against an adversary: it sees every message, chooses the order of all of them, delays
-them without bound, restarts honest robots, and commands up to f robots that lie.
+Adversarial simulation of the agreement. The adversary sees all messages, orders them, delays them
+without bound, restarts honest robots, and controls up to f lying robots.
 
-One seed is one run (arena.py): plan.py draws the swarm, how its network is scheduled (styles.py,
-follower.py) and how its liars lie (liars.py); checks/ hold what is promised, apart from what is
-checked. The robots are the `CommonSubset` of protocols/agreement with a disk (robot.py).
+The seed determines the run (arena.py): plan.py chooses the swarm, the network schedule (styles.py,
+follower.py) and the liars' strategies (liars.py); checks/ verifies the guarantees, independently of
+the code under test. Each robot is the `CommonSubset` of protocols/agreement with a disk (robot.py).
 """

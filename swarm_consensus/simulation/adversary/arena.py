@@ -1,8 +1,8 @@
 """
-One seed, one run: honest robots, liars and a network that is against them.
+One seeded run with honest robots, liars and an adversarial network.
 
-The adversary moves and the robots answer. A step is one message that arrives at one robot, and all
-that comes of it; a power failure can fall between any two things of it that others notice.
+The adversary acts and the robots respond. A step is the delivery of one message to one robot, with
+all its effects; power can fail between any two externally visible effects.
 """
 
 from __future__ import annotations
@@ -39,16 +39,16 @@ from swarm_consensus.simulation.adversary.trace import Trace
 from swarm_consensus.simulation.adversary.words import words
 
 VALUE_BYTES_MAX = 4096
-# Once all robots have ended, so many of the messages that are still in flight arrive.
+# Number of in-flight messages still delivered after all robots have finished.
 AFTERMATH = 500
-# How often the rounds are looked at, in steps.
+# Interval between checks of the round count, in steps.
 LOOK_EVERY = 16
 SCRIPTS: dict[str, type[Scripted]] = {COIN_FOLLOWER: CoinFollower, THROWS_FOLLOWER: ThrowsFollower}
 PROMISES: tuple[type[Check], ...] = (Agreement, Validity, Totality, Consistency, Custody)
 
 
 class Failure(Enum):
-    """Where in a step the power fails."""
+    """The point in a step at which power fails."""
 
     BEFORE_WRITE = 'before_write'
     BEFORE_SEND = 'before_send'
@@ -56,23 +56,23 @@ class Failure(Enum):
     AFTER_SEND = 'after_send'
 
 
-# What reached only some is what makes trouble.
+# Partial sends cause the most trouble, so they are weighted higher.
 FAILURES = (*Failure, Failure.AMID_SEND, Failure.AMID_SEND)
 
 
 @value
 class Report:
     """
-    What a run that held was like.
+    Statistics of a run that passed all checks.
 
-    :param digest: hash over everything that happened.
-    :param steps: messages that arrived.
-    :param rounds: of the longest agreement.
-    :param reboots: of honest robots.
-    :param crashed: robots that crashed for good.
-    :param dropped: messages of liars that did not decode.
+    :param digest: hash of all events.
+    :param steps: number of delivered messages.
+    :param rounds: number of rounds in the longest agreement.
+    :param reboots: number of reboots of honest robots.
+    :param crashed: number of robots that crashed permanently.
+    :param dropped: number of messages from liars that failed to decode.
     :param accused: how often an honest robot caught a liar contradicting itself.
-    :param followed: rounds that went as the script of the adversary wanted.
+    :param followed: number of rounds that followed the adversary's script.
     """
 
     seed: int
@@ -91,8 +91,8 @@ class Arena:
     """
     The run of one seed.
 
-    :param trace: takes down what happens.
-    :param meters: are told what the checks are told.
+    :param trace: recorder of the run's events.
+    :param meters: extra checks that receive the same events as the standard ones.
     """
 
     def __init__(
@@ -166,8 +166,8 @@ class Arena:
         """
         Run to the end.
 
-        :raises InvariantBroken: a promise does not hold.
-        :raises InvariantError: a robot found that a rule of its own does not hold.
+        :raises InvariantBroken: a guarantee is violated.
+        :raises InvariantError: an internal invariant of a robot is violated.
         """
         for robot in self._plan.honest:
             self._begin(robot, 1)
@@ -204,7 +204,7 @@ class Arena:
         )
 
     def _waiting(self) -> list[int]:
-        """Return the robots that have not ended all epochs."""
+        """Return the robots that have not finished all epochs."""
         return [robot for robot in self._robots if self._settled[robot] < self._plan.epochs]
 
     def _deliver(self, flight: Flight) -> None:
@@ -223,19 +223,19 @@ class Arena:
             check.moved(self._steps, rounds)
 
     def _ask(self, waiting: list[int]) -> None:
-        """Nothing is in flight: those who wait ask for what they miss, or wait for ever."""
+        """Let waiting robots request missing data when nothing is in flight; detect deadlock."""
         self._quiet += 1
         asked = False
         for robot in waiting:
             step = self._robots[robot].tick()
             asked |= bool(step.sends)
             self._take(robot, step)
-        # By then every holder of a value was asked.
+        # After this many attempts, every holder of a value has been asked.
         if not asked or self._quiet > self._plan.robots + 2:
             for check in self.checks:
                 check.stuck(waiting, self._settled[waiting[0]] + 1)
 
-    # -- what robots do -------------------------------------------------------------------------
+    # -- robot actions -----------------------------------------------------------------------------
 
     def _begin(self, robot: int, epoch: int) -> None:
         self._style.begin(epoch)
@@ -243,13 +243,13 @@ class Arena:
             self._begun.add(epoch)
             for liar, one in self._liars.items():
                 self._lie(liar, one.begin(epoch))
-        # An input that was on the disk already stays what it was.
+        # An input that is already on disk is not replaced.
         value = self._random.randbytes(self._random.choice(self._plan.value_bytes))
         if robot in self._robots:
             self._take(robot, self._robots[robot].begin(epoch, value))
 
     def _take(self, robot: int, step: Step) -> None:
-        """Do what a step asks for, unless the power fails in between."""
+        """Apply the effects of a step, unless a power failure interrupts it."""
         for liar in step.accused:
             self._accused += 1
             for check in self.checks:
@@ -301,7 +301,7 @@ class Arena:
             if epoch < self._plan.epochs:
                 self._begin(robot, epoch + 1)
 
-    # -- what is said ---------------------------------------------------------------------------
+    # -- messages ----------------------------------------------------------------------------------
 
     def _send(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
         self._trace.sent(robot, receivers, message)
@@ -329,10 +329,10 @@ class Arena:
         self._number += 1
         self._style.add(Flight(self._number, sender, receiver, message))
 
-    # -- power ----------------------------------------------------------------------------------
+    # -- power failures ----------------------------------------------------------------------------
 
     def _trouble(self) -> None:
-        """Lay fuses: they blow when their robot has something to say next."""
+        """Schedule power failures, which trigger when the robot next sends."""
         for robot, step in self._plan.crashes.items():
             if self._steps >= step and robot in self._robots:
                 self._fuses.setdefault(robot, self._random.choice(FAILURES))
@@ -346,7 +346,7 @@ class Arena:
         for_good = robot in self._plan.crashes and self._steps >= self._plan.crashes[robot]
         what = 'crashes for good' if for_good else 'reboots'
         self._trace.noted(self._steps, f'robot {robot} {what}, {failure.value}')
-        # Nothing is sure to arrive that a robot said which is never heard again.
+        # Delivery is not guaranteed for the messages of a permanently crashed robot.
         lost = self._style.lose(robot, self._plan.loses, heard=not for_good)
         self._trace.noted(self._steps, f'{lost} messages of robot {robot} are lost')
         if for_good:
@@ -363,8 +363,8 @@ def run_seed(seed: int, lines_max: int = 0) -> tuple[Report | None, Exception | 
     """
     Run a seed.
 
-    :param lines_max: lines of the trace that are kept.
-    :returns: the report or what went wrong, and the trace.
+    :param lines_max: maximum number of trace lines to keep.
+    :returns: the report or the exception, and the trace.
     """
     trace = Trace(lines_max)
     try:

@@ -1,7 +1,8 @@
 """
-An ideal common coin: nobody can tell a side before an honest robot has given its share.
+An ideal common coin, unpredictable until an honest robot reveals its share.
 
-With f liars the first honest share is the (f + 1)-th, so from then on the adversary knows the side.
+With f liars the first honest share is the (f + 1)-th, so from then on the adversary knows the
+outcome.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ class Mint:
     """
     The coins of one run.
 
-    :param seed: decides the sides.
-    :param threshold: shares that it takes, f + 1.
+    :param seed: seed that determines the outcomes.
+    :param threshold: number of shares required, f + 1.
     """
 
     def __init__(self, seed: int, threshold: int) -> None:
@@ -32,15 +33,15 @@ class Mint:
         return self._hash(b'share/' + robot.encode() + b'/' + name, SHARE_BYTES)
 
     def side(self, name: bytes) -> int:
-        """Return the side, for robots that have enough shares."""
+        """Return the coin's outcome, for robots that have enough shares."""
         return self._hash(b'side/' + name, 1)[0] & 1
 
     def show(self, name: bytes) -> None:
-        """Take note that an honest share has left its robot."""
+        """Record that an honest robot has sent its share."""
         self._shown.add(name)
 
     def peek(self, name: bytes) -> int | None:
-        """Return what the adversary knows of a coin: None as long as it is secret."""
+        """Return the outcome as known to the adversary, or None while it is secret."""
         return self.side(name) if name in self._shown else None
 
     def _hash(self, data: bytes, size: int) -> bytes:
@@ -48,7 +49,7 @@ class Mint:
 
 
 class IdealCoin:
-    """What one robot holds of it; a `protocols.agreement.coin.CommonCoin`."""
+    """One robot's view of the coin; a `protocols.agreement.coin.CommonCoin`."""
 
     def __init__(self, mint: Mint, robot: str) -> None:
         self._mint = mint
@@ -60,14 +61,14 @@ class IdealCoin:
         return self._mint.share(self._robot, name)
 
     def valid(self, name: bytes, robot: str, share: bytes) -> bool:
-        """Return whether that is the share of a robot."""
+        """Return whether `share` is the robot's valid share."""
         return share == self._mint.share(robot, name)
 
     def value(self, name: bytes, shares: Mapping[str, bytes]) -> int:
         """
-        Return the side.
+        Return the coin's outcome.
 
-        Shares that are none give any side, as points that do not fit together would.
+        Invalid shares give an arbitrary outcome, as inconsistent interpolation points would.
 
         :raises InvariantError: there are too few shares.
         """

@@ -1,14 +1,14 @@
 """
-The attack that CONF is there to stop: the adversary follows the coin (MacBrough 2018; Tholoniat and
+The attack that CONF prevents: the adversary follows the coin (MacBrough 2018; Tholoniat and
 Gramoli, FRIDA 2019).
 
-In each round the f + 1 *early* robots, who want different sides, see both and throw the coin. Only
-when it lies on the table do the others get to hear anything: and they are made to see the side that
-it does not show, alone. So the early ones go on with the coin's side, the late ones with the other,
-and the next round begins as this one did. Without CONF the robots never decide.
+In each round, f + 1 *early* robots that prefer different sides see both sides and toss the coin.
+The others receive nothing until the coin is revealed, and then only see the opposite side. The
+early robots continue with the coin's side and the late ones with the other, so the next round
+starts in the same state. Without CONF the robots never decide.
 
-The robots want different sides in the first place because the value of one liar reaches f + 1
-robots at once, and the others only when they have voted against it.
+The robots initially disagree because one liar's value reaches f + 1 robots immediately, and the
+others only after they have voted against it.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ LEAVE_CHANCE = 0.3
 
 
 class CoinFollower(Scripted):
-    """The scheduler and the liars in one, against the common coin."""
+    """Combined scheduler and liars that attack the common coin."""
 
     def script(self, epoch: int) -> Iterator[Flight]:
-        """Go on as long as the robots want different sides."""
+        """Continue the attack while the robots prefer different sides."""
         early = self.random.sample(self.honest, self.conspiracy.faults + 1)
         yield from self.value(epoch, early, early)
-        # It goes on for ever, or parts the robots in the first random round, or has a few decide
-        # at once.
+        # The attack runs forever, splits the robots in the first random round, or lets a few decide
+        # immediately.
         parts = self.random.random() < PART_CHANCE
         leaves = not parts and self.random.random() < LEAVE_CHANCE
         round_ = 0
         while True:
-            # In the first round the late ones vote against the liar's value only when they have
-            # agreed on all the others.
+            # In the first round, late robots vote against the liar's value only after agreeing on
+            # all other values.
             yield from self.others()
             wants = self.sides(epoch, Kind.SUPPORT, round_)
             if wants is None or len(set(wants.values())) == 1:
@@ -62,7 +62,7 @@ class CoinFollower(Scripted):
         support, aux, conf = Kind.SUPPORT, Kind.AUX, Kind.CONF
         early = self._early(wants)
         late = [robot for robot in self.honest if robot not in early]
-        # One word for the other side, so that all of them support both.
+        # Deliver one vote for the other side, so that all early robots support both.
         for robot in early:
             yield from self.vote(epoch, [], robot, support, round_, wants[robot])
             other = next(one for one in early if wants[one] != wants[robot])
@@ -95,21 +95,21 @@ class CoinFollower(Scripted):
                     yield from self.vote(epoch, late, robot, conf, round_, 1 << side)
                 for robot in late:
                     yield from self._shares(epoch, early, robot, round_)
-        # Where that was not enough for somebody, the rest of the round is.
+        # Deliver the rest of the round to robots that have not advanced yet.
         for robot in self.honest:
             if self.said(epoch, robot, support, round_ + 1) is None:
                 yield from self.rest(epoch, robot, round_)
 
     def _part(self, epoch: int, round_: int, wants: dict[int, int]) -> Iterator[Flight]:
         """
-        Have f + 1 robots see one side alone, and the others both, when the coin is thrown.
+        Make f + 1 robots see only one side, and the others both, when the coin is tossed.
 
-        Some decide then, and some go on with what the coin shows them, so all depends on its being
-        the same coin: the liars may give wrong shares.
+        Some robots then decide and others adopt the coin's outcome, so all must compute the same
+        outcome even if the liars send invalid shares.
         """
         support, aux, conf = Kind.SUPPORT, Kind.AUX, Kind.CONF
         side = int(2 * sum(wants.values()) > len(wants))
-        # The majority holds to its side and passes the other one on, which the rest then holds to.
+        # The majority keeps its side and relays the other one, which the rest then adopts.
         for robot in sorted(self.honest, key=lambda robot: wants[robot] != side):
             for one in (wants[robot], 1 - wants[robot]):
                 yield from self.vote(epoch, self.honest, robot, support, round_, one)
@@ -129,7 +129,7 @@ class CoinFollower(Scripted):
             yield from self._shares(epoch, [], robot, round_)
         for robot in self.honest:
             yield from self._shares(epoch, self.honest, robot, round_)
-        # Whoever has decided is not heard yet, and the others may still come to the other side.
+        # Delay the messages of robots that have decided, so the others may still switch sides.
         for later in (round_ + 1, round_ + 2):
             for kind in (support, support, aux):
                 for robot in self.honest:
@@ -137,11 +137,11 @@ class CoinFollower(Scripted):
 
     def _leave_one(self, epoch: int, wants: dict[int, int]) -> Iterator[Flight]:
         """
-        Have f robots decide in the first round, and one be short of their support.
+        Make f robots decide in the first round, leaving one robot without their support.
 
-        The other f hold to the side that is not decided. To the one that is left it never becomes
-        possible, unless those who have decided still support it; too few of them have decided to be
-        believed. The liars are silent from then on.
+        The other f keep the undecided side. The remaining robot can only accept that side if the
+        decided robots still support it, and they are too few for it to trust their decision. The
+        liars are silent from then on.
         """
         side, faults = fixed_coin(0), self.conspiracy.faults
         with_it = [robot for robot in self.honest if wants[robot] == side]
@@ -161,7 +161,7 @@ class CoinFollower(Scripted):
             yield from self.vote(epoch, with_it, robot, Kind.AUX, 0, side)
 
     def _early(self, wants: dict[int, int]) -> list[int]:
-        """Choose f + 1 robots, some of either side."""
+        """Choose f + 1 robots from both sides."""
         number = self.conspiracy.faults + 1
         sides = [[robot for robot in self.honest if wants[robot] == side] for side in (0, 1)]
         fewer, more = sorted(sides, key=len)
@@ -171,7 +171,7 @@ class CoinFollower(Scripted):
     def _shares(
         self, epoch: int, senders: Iterable[int], receiver: int, round_: int
     ) -> Iterator[Flight]:
-        """Give shares of the coin, those of liars possibly wrong ones."""
+        """Deliver coin shares; those of the liars may be invalid."""
         mint, names = self.conspiracy.mint, self.conspiracy.names
         name = coin_name(SUBJECT, epoch, self.target, round_)
         for liar in self.conspiracy.liars:

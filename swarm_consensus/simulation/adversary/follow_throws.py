@@ -1,10 +1,10 @@
 """
-The adversary against local coins: it keeps the robots apart until they throw alike by chance.
+The attack on local coins: it keeps the robots split until their tosses happen to match.
 
-In each round one robot, the *witness*, gets to see one side alone in the first half. In the second
-half those who hear of it go on with that side; the others hear of *neither* only, throw their coins
-and do not all throw the witness's side. Where the coin is known beforehand, that side is the one
-that it does not show.
+In the first half of each round one robot, the *witness*, sees only one side. In the second half,
+robots that receive its vote continue with that side; the others receive only *neither*, toss their
+coins and do not all get the witness's side. If the coin is known in advance, the witness is shown
+the opposite side.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ NEITHER = 2
 
 
 class ThrowsFollower(Scripted):
-    """The scheduler and the liars in one, against local coins; also where robots only crash."""
+    """Combined scheduler and liars that attack local coins; also used with crash faults only."""
 
     def script(self, epoch: int) -> Iterator[Flight]:
-        """Go on as long as the robots want different sides."""
+        """Continue the attack while the robots prefer different sides."""
         faults, lies = self.conspiracy.faults, bool(self.conspiracy.liars)
         begins = Kind.SUPPORT if lies else Kind.AUX
-        # A minority votes for the value: the first coin of all shows 1.
+        # Only a minority votes for the value, because the very first coin shows 1.
         others = [robot for robot in self.honest if robot != self.target]
         early = self.random.sample(others, faults + 1 - (not lies))
         deliverers = early[: self.random.randint(1, faults)]
         if not lies:
             early.append(self.target)
-        # Nobody is in the epoch before it has put its value in.
+        # A robot joins the epoch only after it has proposed its value.
         yield from self.value(epoch, early, deliverers)
         round_ = 0
         while True:
@@ -54,17 +54,17 @@ class ThrowsFollower(Scripted):
             round_ += 1
 
     def _side(self, round_: int, wants: dict[int, int]) -> int:
-        """Return the side that the witness is to see."""
+        """Return the side to show to the witness."""
         coin = fixed_coin(round_)
         if not self.conspiracy.liars:
-            # Nothing else can come out.
+            # Without liars, only the majority side is possible.
             return int(2 * sum(wants.values()) > len(wants))
         return 1 - coin if coin is not None else self.random.getrandbits(1)
 
     # -- the first half -------------------------------------------------------------------------
 
     def _first(self, epoch: int, round_: int, wants: dict[int, int], side: int) -> Iterator[Flight]:
-        """Where robots only crash: those who see nothing alone hear of the other side first."""
+        """Run the first half without liars: all but the witness receive the other side first."""
         with_it = [robot for robot in self.honest if wants[robot] == side]
         without = [robot for robot in self.honest if wants[robot] != side]
         aux = Kind.AUX.name
@@ -80,9 +80,9 @@ class ThrowsFollower(Scripted):
     def _first_with_liars(
         self, epoch: int, round_: int, wants: dict[int, int], side: int
     ) -> Iterator[Flight]:
-        """f + 1 robots are led to hold to the witness's side, f to the other one."""
+        """Steer f + 1 robots to the witness's side and f to the other side."""
         support, aux, faults = Kind.SUPPORT, Kind.AUX, self.conspiracy.faults
-        # Where f = 1, who supports a side because of others finds that one possible first.
+        # With f = 1, a robot that relays support for a side accepts that side first.
         order = sorted(self.honest, key=lambda robot: (wants[robot] == side, robot))
         held = {robot: side if at <= faults else 1 - side for at, robot in enumerate(order)}
         for robot in self.honest:
@@ -107,7 +107,7 @@ class ThrowsFollower(Scripted):
     # -- the second half ------------------------------------------------------------------------
 
     def _second(self, epoch: int, round_: int, side: int) -> Iterator[Flight]:
-        """Let some hear of the witness, and the others throw."""
+        """Deliver the witness's vote to some robots and let the others toss their coins."""
         lies = bool(self.conspiracy.liars)
         support, grade = Kind.SUPPORT_GRADE, Kind.GRADE
         says = support if lies else grade
@@ -132,10 +132,9 @@ class ThrowsFollower(Scripted):
 
     def _converts(self, round_: int, side: int, throwers: int) -> int:
         """
-        Return how many besides the witness hear of its side.
+        Return how many robots besides the witness receive its side.
 
-        Where robots only crash, the majority of the next round must want what its coin does not
-        show.
+        With crash faults only, the next round's majority must prefer the opposite of its coin.
         """
         if self.conspiracy.liars:
             return self.random.randint(0, throwers // 4)

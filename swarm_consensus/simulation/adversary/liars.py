@@ -1,9 +1,9 @@
 """
-The robots that lie, one class a strategy.
+Lying robots, one class per strategy.
 
-A liar hears every honest robot as soon as it speaks, and sends what it likes to whom it likes; only
-its name it cannot forge. Most of them run the agreement themselves and spoil what they say in one
-way each: what is nearly right gets further into a robot than noise does.
+A liar sees every honest message as soon as it is sent, and can send anything to any robot, but
+cannot forge its name. Most liars run the agreement themselves and corrupt their messages in one
+specific way, because almost valid messages reach more code than noise does.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from swarm_consensus.simulation.adversary.robot import SUBJECT, Disk, Robot, Ste
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized
 from swarm_consensus.simulation.adversary.words import arrived, turned
 
-# What a liar sends in an epoch beyond what an honest robot would; noise without end proves nothing.
+# Limit on a liar's extra messages per epoch; endless noise proves nothing.
 NOISE_PER_ROBOT = 12
 MEMORY = 64
 
@@ -43,12 +43,12 @@ Sent = tuple[int, InstanceMessage]
 @dataclass(slots=True)
 class Battlefield:
     """
-    What all liars of a run know.
+    Knowledge shared by all liars of a run.
 
-    :param rules: of each robot, by its place.
-    :ivar roots: hashes of values that were heard of, by (epoch, proposer).
+    :param rules: the rules of each robot, by index.
+    :ivar roots: hashes of the values seen so far, by (epoch, proposer).
     :ivar round: the latest round that an honest robot has reached.
-    :ivar garbage: messages that did not decode and were dropped.
+    :ivar garbage: number of messages dropped because they failed to decode.
     """
 
     rules: tuple[SubsetRules, ...]
@@ -73,7 +73,7 @@ class Battlefield:
 
 
 class Liar:
-    """A liar that is silent; the others add to it."""
+    """A silent liar, and the base class of the other strategies."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         self.me = me
@@ -82,27 +82,27 @@ class Liar:
         self.robots = len(field_.rules)
 
     def begin(self, epoch: int) -> Iterable[Sent]:
-        """Give what is sent when the first honest robot begins an epoch."""
+        """Return the messages to send when the first honest robot starts an epoch."""
         return ()
 
     def overhear(
         self, sender: int, receivers: tuple[int, ...], message: InstanceMessage
     ) -> Iterable[Sent]:
-        """Give what is sent as an answer to what an honest robot says."""
+        """Return the messages to send in response to an honest robot's message."""
         return ()
 
     def value(self) -> bytes:
-        """Return a value to put in."""
+        """Return a random value to propose."""
         return self.random.randbytes(self.random.choice(self.field.value_bytes))
 
     def some(self) -> list[int]:
-        """Return some of the honest robots."""
+        """Return a random subset of the honest robots."""
         honest = self.field.honest
         return self.random.sample(honest, self.random.randint(1, len(honest)))
 
 
 class Puppeteer(Liar):
-    """Runs the agreement; what it says goes through `spoil` for each receiver."""
+    """A liar that runs the agreement and passes each outgoing message through `spoil`."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
@@ -112,13 +112,13 @@ class Puppeteer(Liar):
         self._puppet.wake()
 
     def begin(self, epoch: int) -> Iterable[Sent]:
-        """Put a value in."""
+        """Propose a value."""
         return self._spread(self._puppet.begin(epoch, self.value()))
 
     def overhear(
         self, sender: int, receivers: tuple[int, ...], message: InstanceMessage
     ) -> Iterable[Sent]:
-        """Go on as the agreement does."""
+        """Process the message according to the protocol."""
         if self.me not in receivers:
             return ()
         return self._spread(self._puppet.hear(sender, message))
@@ -133,12 +133,12 @@ class Puppeteer(Liar):
         ]
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Return what a receiver gets of what an honest robot would say."""
+        """Return the messages that a receiver gets instead of the honest one."""
         return (message,)
 
 
 class Noisy(Liar):
-    """Well-formed messages of random content: `random`."""
+    """The `random` strategy: well-formed messages with random content."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
@@ -146,7 +146,7 @@ class Noisy(Liar):
         self._chance = random.choice([0.1, 0.5, 1.0])
 
     def begin(self, epoch: int) -> Iterable[Sent]:
-        """Send some values for itself, and in the name of others."""
+        """Send random values under this liar's name and the names of others."""
         cut = self.field.rules[self.me].pieces.cut
         sent: list[Sent] = []
         for _ in range(3):
@@ -169,7 +169,7 @@ class Noisy(Liar):
     def overhear(
         self, sender: int, receivers: tuple[int, ...], message: InstanceMessage
     ) -> Iterable[Sent]:
-        """Say anything to anybody."""
+        """Send a random statement to random robots."""
         if not self._left or self.random.random() >= self._chance:
             return ()
         self._left -= 1
@@ -194,21 +194,21 @@ class Noisy(Liar):
         )
 
     def link(self, epoch: int, proposer: int) -> Link:
-        """Return a proposer and a hash, mostly one that is known."""
+        """Return a proposer and a hash, usually a known one."""
         known = self.field.roots.get((epoch, proposer), [])
         if known and self.random.random() < 0.8:
             return proposer, self.random.choice(known)
         return proposer, self.random.randbytes(DIGEST_BYTES)
 
     def vote(self) -> Vote:
-        """Return any vote in a round that somebody may be in."""
+        """Return a random vote for a round close to the current one."""
         about = [robot for robot in range(self.robots) if self.random.random() < 0.5]
         round_ = self.random.randint(max(0, self.field.round - 2), self.field.round + 2)
         kind = self.random.choice(list(Kind))
         return kind, round_, self.random.choice([0, 0, 1, 1, 2, 3]), mask_of(about)
 
     def share(self, epoch: int, proposer: int) -> Share:
-        """Return a share of a coin, right or wrong."""
+        """Return a valid or invalid coin share."""
         round_ = self.random.randint(max(0, self.field.round - 1), self.field.round + 1)
         mint = self.field.mint
         if mint is None or self.random.random() < 0.5:
@@ -218,7 +218,7 @@ class Noisy(Liar):
 
 
 class Equivocating(Liar):
-    """Two robots in one, each honest to its own part of the others, with another value each."""
+    """A liar that runs two honest instances with different values, each for its own receivers."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
@@ -229,21 +229,21 @@ class Equivocating(Liar):
         shuffled = random.sample(field_.honest, len(field_.honest))
         cut = random.randint(1, max(1, len(shuffled) - 1))
         self._listeners = frozenset(shuffled[:cut]), frozenset(shuffled[cut:])
-        # Of its second value it may send the first piece only, so that nobody can ever have it.
+        # It may send only the first piece of its second value, so no robot can reassemble it.
         self._withholds = random.random() < 0.5
-        # The second face votes the other way about these.
+        # The second instance inverts its votes on these proposers.
         self._turned = frozenset(
             robot for robot in range(self.robots) if random.random() < random.choice([0.3, 1.0])
         )
 
     def begin(self, epoch: int) -> Iterable[Sent]:
-        """Put in two values."""
+        """Propose two values."""
         return self._spread([face.begin(epoch, self.value()) for face in self._faces])
 
     def overhear(
         self, sender: int, receivers: tuple[int, ...], message: InstanceMessage
     ) -> Iterable[Sent]:
-        """Have both go on, in another order each."""
+        """Pass the message to both instances, in random order."""
         if self.me not in receivers:
             return ()
         order = self._faces if self.random.random() < 0.5 else self._faces[::-1]
@@ -267,10 +267,10 @@ class Equivocating(Liar):
 
 
 class EchoFlipping(Puppeteer):
-    """Echoes, readies and votes are turned round, for each receiver anew."""
+    """A liar that flips echoes, readies and votes, independently for each receiver."""
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Flip what there is to flip."""
+        """Flip random votes, echoes and readies."""
         if not isinstance(message, Statement):
             return (message,)
         flipped = frozenset(robot for robot in range(self.robots) if self.random.random() < 0.5)
@@ -292,7 +292,7 @@ class EchoFlipping(Puppeteer):
 
 
 class Replaying(Puppeteer):
-    """What was said in other epochs and rounds is said again, as it was or as of this epoch."""
+    """A liar that replays old messages, unchanged or relabelled with the current epoch."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
@@ -301,7 +301,7 @@ class Replaying(Puppeteer):
     def overhear(
         self, sender: int, receivers: tuple[int, ...], message: InstanceMessage
     ) -> Iterable[Sent]:
-        """Remember it, to say the same some time."""
+        """Store the message for later replay."""
         self._remember(message)
         return super().overhear(sender, receivers, message)
 
@@ -312,12 +312,12 @@ class Replaying(Puppeteer):
             self._old[self.random.randrange(MEMORY)] = message
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Say it among old words."""
+        """Mix the message with replayed ones."""
         self._remember(message)
         old = self.random.choice(self._old)
         epoch = self.random.choice([old.epoch, message.epoch])
         if isinstance(old, Statement):
-            # Whoever is asked for everything answers with everything.
+            # Clear `again`, which would make the receiver resend everything.
             old = replace(old, again=False)
         if not isinstance(old, Piece | Statement | PiecesWanted):
             return (message,)
@@ -326,27 +326,27 @@ class Replaying(Puppeteer):
 
 
 class Half(Puppeteer):
-    """Speaks as it should, but to some of the robots only."""
+    """A liar that follows the protocol but sends to only some of the robots."""
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
         half = max(1, len(field_.honest) // 2)
         self._listeners = frozenset(random.sample(field_.honest, half))
-        # Whether the others do not even get a value from it, or only no word.
+        # Whether to withhold values from the other robots too, not just statements.
         self._hides_values = random.random() < 0.5
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Say nothing to the other half."""
+        """Withhold the message from the other half."""
         if receiver in self._listeners:
             return (message,)
         return () if self._hides_values or not isinstance(message, Piece) else (message,)
 
 
 class Oversized(Puppeteer):
-    """Values, masks, rounds and digests that are longer or larger than they may be."""
+    """A liar that sends oversized values, masks, rounds and digests."""
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Blow up what it says, through the bytes on the wire."""
+        """Inflate the message and pass it through the wire encoding."""
         if self.random.random() < 0.5:
             return (message,)
         read = arrived(oversized(self.random, message, ROUNDS_MAX))
@@ -357,10 +357,10 @@ class Oversized(Puppeteer):
 
 
 class Malformed(Puppeteer):
-    """Bytes that were damaged, values out of range, proposers that nobody knows."""
+    """A liar that sends corrupt bytes, out-of-range values and unknown proposers."""
 
     def spoil(self, receiver: int, message: InstanceMessage) -> Iterable[InstanceMessage]:
-        """Damage the bytes of what it says."""
+        """Corrupt the encoded message."""
         if self.random.random() < 0.3:
             return (message,)
         read = arrived(garbled(self.random, message))

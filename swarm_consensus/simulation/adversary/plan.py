@@ -1,4 +1,4 @@
-"""Everything that a seed decides before a run begins."""
+"""The run parameters derived from a seed."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from swarm_consensus.simulation.adversary.liars import LIARS
 from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.styles import STYLES
 
-# (robots, weight of the draw): small swarms break as well as large ones, and are far faster.
+# (robots, sampling weight): small swarms expose bugs as well as large ones, and run much faster.
 LYING_SIZES = ((4, 60), (7, 20), (10, 7), (13, 3))
 CRASHING_SIZES = ((3, 40), (5, 35), (7, 25))
 LYING_SHARE = 0.8
-# Steps, times n squared, after which the adversary is tired. Against a common coin patience is of
-# no use to it; against local ones it could go on for thousands of rounds.
+# Steps, times n squared, until the adversary falls back to random order. It gains nothing by
+# persisting against a common coin, but could stall local coins for thousands of rounds.
 PATIENCE_COMMON = 600
 PATIENCE_LOCAL = 60
 
@@ -25,24 +25,24 @@ PATIENCE_LOCAL = 60
 @value
 class Plan:
     """
-    The draw of one seed.
+    The run parameters drawn from one seed.
 
-    :param robots: n; f, `faults`, follows from it.
-    :param lies: whether the faulty robots may do anything, or only crash.
-    :param common: whether the coin is a common one.
-    :param style: how messages are ordered, see styles.py and radio.py.
-    :param liars: strategy of each robot that lies, by its place.
-    :param crashes: the step in which a robot crashes for good, by its place.
-    :param restarts: how many reboots of honest robots there are at most.
-    :param restart_chance: of a reboot in a step, as long as some are left.
-    :param loses: chance that a message on its way to a robot that reboots is lost, or on its way
-        from one that crashes for good.
-    :param reach: chance of each receiver to hear what a robot says amid which its power fails.
-    :param epochs: how many are run, one after the other.
-    :param apart: statements are taken apart and arrive word by word.
-    :param value_bytes: one of these is the size of an input.
-    :param piece_bytes: size of a piece of a value.
-    :param tick_chance: that a robot asks for missing pieces in a step.
+    :param robots: number of robots, n; it determines `faults`, f.
+    :param lies: whether faulty robots are Byzantine rather than crash-only.
+    :param common: whether a common coin is used.
+    :param style: message ordering strategy; see styles.py and radio.py.
+    :param liars: strategy of each liar, by robot index.
+    :param crashes: step at which a robot crashes permanently, by robot index.
+    :param restarts: maximum number of reboots of honest robots.
+    :param restart_chance: probability of a reboot per step, until `restarts` is used up.
+    :param loses: probability of losing an in-flight message to a rebooting robot, or from a
+        permanently crashed one.
+    :param reach: probability that each receiver gets a message interrupted by a power failure.
+    :param epochs: number of consecutive epochs.
+    :param apart: whether statements are split and delivered one part at a time.
+    :param value_bytes: possible input sizes.
+    :param piece_bytes: size of the pieces into which a value is split.
+    :param tick_chance: probability per step that a robot requests missing pieces.
     :param tired_after: steps after which the adversary delivers in random order.
     """
 
@@ -66,12 +66,12 @@ class Plan:
 
     @property
     def honest(self) -> tuple[int, ...]:
-        """Return the robots that follow the protocol, also those that crash for good."""
+        """Return the robots that follow the protocol, including those that crash."""
         return tuple(robot for robot in range(self.robots) if robot not in self.liars)
 
 
 def draw(seed: int) -> Plan:
-    """Draw everything from a seed."""
+    """Generate the plan for a seed."""
     random = Random(f'{seed}/plan')
     lies = random.random() < LYING_SHARE
     sizes = LYING_SIZES if lies else CRASHING_SIZES
@@ -92,7 +92,7 @@ def draw(seed: int) -> Plan:
     crashes = {} if lies else {robot: _moment(random, robots) for robot in sorted(faulty)}
     restarts = random.choice([0, 0, 1, 3, 8])
     if style == script:
-        # It commands all f liars itself, and wants robots that stand still.
+        # A script controls all f liars itself, and needs robots that do not crash or restart.
         if lies:
             liars = dict.fromkeys(sorted(random.sample(range(robots), faults)), 'silent')
         crashes, restarts = {}, 0
@@ -118,5 +118,5 @@ def draw(seed: int) -> Plan:
 
 
 def _moment(random: Random, robots: int) -> int:
-    """Return the step in which a robot crashes for good, 0 for one that never says a word."""
+    """Return the step at which a robot crashes permanently; 0 means before its first message."""
     return random.choice([0, random.randrange(4 * robots**2), random.randrange(2 * robots**3)])

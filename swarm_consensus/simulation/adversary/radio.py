@@ -1,5 +1,5 @@
 """
-Message order as a congested, lossy radio with small MTUs produces it.
+Message ordering of a congested, lossy radio with small MTUs.
 
 The arena assumes reliable links, so lost packets are sent again after a timeout, and radio faults
 show as delay and reordering. The runtime's own retransmission is tested by the storm (storm.py).
@@ -22,7 +22,7 @@ MTUS = (128, 256, MTU)
 
 
 class RadioOrder(Style):
-    """Delivers messages in the order in which they get through a `Network`."""
+    """A style that delivers messages in the order they pass through a `Network`."""
 
     def _draw(self) -> None:
         choice = self.random.choice

@@ -1,4 +1,4 @@
-"""What is said of a seed: how it went, or what broke and how to replay it."""
+"""Text reports of a run: a summary, or the failure and how to replay it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ def command(seed: int) -> str:
 
 
 def description(report: Report) -> str:
-    """Return what is worth knowing of a run that held."""
+    """Return a summary of a successful run."""
     plan = report.plan
     liars = ', '.join(f'{robot} {name}' for robot, name in plan.liars.items())
     kind = 'that may lie' if plan.lies else 'that may crash'
@@ -29,5 +29,5 @@ def description(report: Report) -> str:
 
 
 def failure_text(seed: int, error: Exception) -> str:
-    """Return all that is worth reading about a failure."""
+    """Return the failure report for a seed."""
     return failures.failure_text(seed, error, run_seed, command(seed))

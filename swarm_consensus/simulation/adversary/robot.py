@@ -1,9 +1,9 @@
 """
-An honest robot: the agreement as it is, with a disk, and what makes up for what was lost.
+An honest robot: the real agreement, with a disk and recovery of lost messages.
 
-What it says is on the disk before it leaves, with the values that it says it holds. After a reboot
-it says all that again and asks the others to do the same. Pieces that are missing it asks of those
-who hold them, one at a time.
+A statement is persisted before it is sent, together with the values it claims to hold. After a
+reboot the robot resends all statements and asks its peers to do the same. It requests missing
+pieces from their holders, one holder at a time.
 """
 
 from __future__ import annotations
@@ -27,17 +27,17 @@ SUBJECT = 'subject'
 @dataclass(slots=True)
 class Disk:
     """
-    What survives a crash.
+    The state that survives a crash.
 
-    :ivar said: what was said in each epoch, in the order of saying.
-    :ivar held: values that were called held, by epoch and proposer.
+    :ivar said: statements sent in each epoch, in order.
+    :ivar held: values that the robot claimed to hold, by epoch and proposer.
     """
 
     said: dict[int, list[Statement]] = field(default_factory=dict)
     held: dict[int, dict[int, bytes]] = field(default_factory=dict)
 
     def recall(self, epoch: int) -> Statement | None:
-        """Return in one statement what was said in an epoch."""
+        """Return all statements of an epoch merged into one."""
         said = self.said.get(epoch)
         if not said:
             return None
@@ -54,7 +54,7 @@ class Disk:
 
 @dataclass(slots=True)
 class Write:
-    """What a step puts on the disk."""
+    """The data that a step writes to disk."""
 
     statement: Statement
     held: dict[int, bytes]
@@ -63,9 +63,9 @@ class Write:
 @dataclass(slots=True)
 class Step:
     """
-    What comes of one input.
+    The effects of one input.
 
-    :ivar writes: to be on the disk before anything is sent.
+    :ivar writes: data to persist before anything is sent.
     :ivar sends: (receivers, message), in order.
     :ivar accused: robots that were caught contradicting themselves.
     """
@@ -77,11 +77,11 @@ class Step:
 
 class Robot:
     """
-    One boot of a robot.
+    An honest robot, for the duration of one boot.
 
-    :param epochs: how many there are.
-    :param boot: 0 for the first one.
-    :param random: its local coin.
+    :param epochs: number of epochs.
+    :param boot: boot number, starting at 0.
+    :param random: source of the local coin.
     """
 
     def __init__(
@@ -97,17 +97,17 @@ class Robot:
         self.instances: dict[int, CommonSubset] = {}
         self._asked: dict[tuple[int, int], int] = {}
 
-    # -- in -------------------------------------------------------------------------------------
+    # -- inputs ------------------------------------------------------------------------------------
 
     def wake(self) -> Step:
-        """Begin this boot."""
+        """Restore the instances from disk at boot."""
         step = Step()
         for epoch in sorted(self._disk.said):
             self._instance(epoch, step)
         return step
 
     def begin(self, epoch: int, value: bytes) -> Step:
-        """Put a value in, unless it was put in by an earlier boot."""
+        """Propose a value, unless one was proposed in an earlier boot."""
         step = Step()
         instance = self._instance(epoch, step)
         if not instance.proposed:
@@ -117,7 +117,7 @@ class Robot:
         return step
 
     def hear(self, sender: int, message: InstanceMessage) -> Step:
-        """Take a message in."""
+        """Process a received message."""
         step = Step()
         if message.subject != SUBJECT or not 1 <= message.epoch <= self._epochs:
             return step
@@ -141,7 +141,7 @@ class Robot:
         return step
 
     def tick(self) -> Step:
-        """Ask for what is missing; each time another holder."""
+        """Request missing pieces, from a different holder each time."""
         step = Step()
         for epoch, instance in self.instances.items():
             if instance.vector is not None:
@@ -155,19 +155,19 @@ class Robot:
                     step.sends.append(((holders[asked % len(holders)],), request))
         return step
 
-    # -- how it stands --------------------------------------------------------------------------
+    # -- state -------------------------------------------------------------------------------------
 
     def vector(self, epoch: int) -> tuple[bytes | None, ...] | None:
-        """Return what came out of an epoch; None while it is under way."""
+        """Return the result of an epoch, or None while it is in progress."""
         instance = self.instances.get(epoch)
         return None if instance is None else instance.vector
 
     @property
     def rounds(self) -> int:
-        """Return the rounds of the longest agreement."""
+        """Return the number of rounds of the longest agreement."""
         return max((instance.rounds for instance in self.instances.values()), default=0)
 
-    # -- inside -----------------------------------------------------------------------------------
+    # -- internals ---------------------------------------------------------------------------------
 
     def _instance(self, epoch: int, step: Step) -> CommonSubset:
         instance = self.instances.get(epoch)
@@ -182,7 +182,7 @@ class Robot:
             )
             self._say(epoch, step)
             if self._boot:
-                # What was heard before the reboot is gone, and messages on their way may be.
+                # Messages received before the reboot are lost, and those in flight may be too.
                 step.sends.append((self._others, instance.voice.everything(again=True)))
                 step.sends += [(self._others, piece) for piece in self._own_pieces(instance)]
         return instance

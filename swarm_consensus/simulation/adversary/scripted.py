@@ -1,8 +1,8 @@
 """
-A scheduler that follows a script about the agreement on one robot's value, word by word.
+A scheduler that scripts the agreement on one robot's value, message by message.
 
-All words about that value are kept apart, and arrive when the script says so; liars say what it
-needs. When the script is over, they are delivered as any others.
+All messages about that value are held back until the script releases them; liars send whatever the
+script needs. Once the script ends, the held messages are delivered normally.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from swarm_consensus.simulation.adversary.robot import SUBJECT
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import about
 
-# What a word is: kind, round, side.
+# Key of a single-part message: kind, round, side.
 What = tuple[str, int, int]
 
 
 @value
 class Conspiracy:
     """
-    What a script needs besides the network.
+    The resources that a script needs besides the network.
 
-    :param faults: f.
-    :param liars: robots that it speaks for.
-    :param names: of all robots.
+    :param faults: number of tolerated faults, f.
+    :param liars: robots controlled by the script.
+    :param names: names of all robots.
     """
 
     mint: Mint
@@ -42,10 +42,10 @@ class Conspiracy:
 
 class Scripted(Style):
     """
-    What the scripts have in common; statements must arrive word by word.
+    Base class of the scripts; statements must be split into single parts.
 
-    :ivar target: robot whose value the attack is about.
-    :ivar rounds_followed: how many rounds went as the script wanted.
+    :ivar target: robot whose value is attacked.
+    :ivar rounds_followed: number of rounds that followed the script.
     """
 
     def __init__(
@@ -60,7 +60,7 @@ class Scripted(Style):
         self.conspiracy = conspiracy
         self.target = random.choice(conspiracy.liars or honest)
         self.rounds_followed = 0
-        # The first side that a robot named in a kind of word, by (epoch, robot, kind, round).
+        # The first side that each robot voted for, by (epoch, robot, kind, round).
         self._named: dict[tuple[int, int, str, int], int] = {}
         self._words: dict[int, dict[tuple[int, int, What], list[Flight]]] = {}
         self._scripts: dict[int, Iterator[Flight]] = {}
@@ -68,19 +68,19 @@ class Scripted(Style):
         self._forged = 0
 
     def script(self, epoch: int) -> Iterator[Flight]:
-        """Give what is to arrive in an epoch, one after the other."""
+        """Yield the messages of an epoch in delivery order."""
         raise NotImplementedError
 
-    # -- as a style -----------------------------------------------------------------------------
+    # -- Style interface ---------------------------------------------------------------------------
 
     def begin(self, epoch: int) -> None:
-        """Begin the attack on an epoch."""
+        """Start the attack on an epoch."""
         if epoch not in self._scripts:
             self._words[epoch] = {}
             self._scripts[epoch] = self.script(epoch)
 
     def add(self, flight: Flight) -> None:
-        """Take a message over; those about the target are kept apart."""
+        """Queue a message, holding back those about the target."""
         epoch = flight.message.epoch
         if about(flight.message) != self.target:
             super().add(flight)
@@ -95,7 +95,7 @@ class Scripted(Style):
         self._words[epoch].setdefault(word, []).append(flight)
 
     def pick(self) -> Flight | None:
-        """Give what the script wants delivered next."""
+        """Return the next message chosen by the script."""
         for epoch in sorted(self._scripts.keys() - self._over):
             flight = None if self.tired else next(self._scripts[epoch], None)
             if flight is not None:
@@ -108,18 +108,18 @@ class Scripted(Style):
         return super().pick()
 
     def others(self) -> Iterator[Flight]:
-        """Give all that has nothing to do with the attack, until nothing is left of it."""
+        """Yield all pending messages unrelated to the attack."""
         while (flight := super().pick()) is not None:
             yield flight
 
-    # -- words ----------------------------------------------------------------------------------
+    # -- messages ----------------------------------------------------------------------------------
 
     def said(self, epoch: int, robot: int, kind: Kind, round_: int) -> int | None:
-        """Return the side that a robot named first; None: it has not spoken."""
+        """Return the first side that a robot voted for, or None if it has not voted."""
         return self._named.get((epoch, robot, kind.name, round_))
 
     def sides(self, epoch: int, kind: Kind, round_: int) -> dict[int, int] | None:
-        """Return what every honest robot named first; None: not all have spoken."""
+        """Return the first vote of every honest robot, or None if any is missing."""
         sides = {robot: self.said(epoch, robot, kind, round_) for robot in self.honest}
         found = {robot: side for robot, side in sides.items() if side is not None}
         return found if len(found) == len(sides) else None
@@ -127,30 +127,30 @@ class Scripted(Style):
     def take(
         self, epoch: int, senders: Iterable[int], receiver: int, what: What
     ) -> Iterator[Flight]:
-        """Give the words of some robots to one, as far as they were said."""
+        """Yield the matching held messages from `senders` to `receiver`."""
         for sender in senders:
             yield from self._words[epoch].pop((sender, receiver, what), ())
 
     def forge(self, receiver: int, message: InstanceMessage) -> Iterator[Flight]:
-        """Give a word of every liar to one robot."""
+        """Yield a forged message from every liar to one robot."""
         for liar in self.conspiracy.liars:
             yield self.forge_of(liar, receiver, message)
 
     def forge_of(self, liar: int, receiver: int, message: InstanceMessage) -> Flight:
-        """Return a word of one liar to one robot."""
+        """Return a forged message from one liar to one robot."""
         self._forged -= 1
         return Flight(self._forged, liar, receiver, message)
 
     def vote(
         self, epoch: int, senders: Iterable[int], receiver: int, kind: Kind, round_: int, side: int
     ) -> Iterator[Flight]:
-        """Give the votes of all liars and of some honest robots to one robot."""
+        """Yield the votes of all liars and the given honest robots to one robot."""
         vote = (kind, round_, side, mask_of((self.target,)))
         yield from self.forge(receiver, Statement(SUBJECT, epoch, False, votes=(vote,)))
         yield from self.take(epoch, senders, receiver, (kind.name, round_, side))
 
     def rest(self, epoch: int, receiver: int, round_: int) -> Iterator[Flight]:
-        """Give one robot all that was said in a round, in random order."""
+        """Yield all held messages of a round for one robot, in random order."""
         found = [
             word for word in self._words[epoch] if word[1] == receiver and word[2][1] == round_
         ]
@@ -158,14 +158,14 @@ class Scripted(Style):
         for word in found:
             yield from self._words[epoch].pop(word, ())
 
-    # -- the beginning --------------------------------------------------------------------------
+    # -- initial broadcast -------------------------------------------------------------------------
 
     def value(self, epoch: int, early: list[int], deliverers: list[int]) -> Iterator[Flight]:
         """
-        Have some robots deliver the value of the target, before anybody votes against it.
+        Make some robots deliver the target's value before any robot votes against it.
 
-        :param early: robots that get the value; f + 1 of them are enough.
-        :param deliverers: those among them that get to know that it is certain.
+        :param early: robots that receive the value; f + 1 are enough.
+        :param deliverers: those early robots that learn that the value is confirmed.
         """
         if self.target in self.honest:
             for robot in early:
@@ -177,7 +177,7 @@ class Scripted(Style):
         rules = self.conspiracy.pieces
         piece = rules.cut(SUBJECT, epoch, self.target, b'')[0]
         root = rules.root(piece)
-        assert root is not None  # the rules have made the piece
+        assert root is not None  # the piece was created by these rules
         link = ((self.target, root),)
         for robot in early:
             yield self.forge_of(self.target, robot, piece)
@@ -189,7 +189,7 @@ class Scripted(Style):
             yield from self.take(epoch, early, robot, ('ready', 0, 0))
 
     def __iter__(self) -> Iterator[Flight]:
-        """Give all that is in flight."""
+        """Yield all in-flight messages."""
         yield from super().__iter__()
         for kept in self._words.values():
             for flights in kept.values():
@@ -197,7 +197,7 @@ class Scripted(Style):
 
 
 def _what(message: InstanceMessage) -> What:
-    """Return what a single word is."""
+    """Return the key of a single-part message."""
     if isinstance(message, Piece):
         return 'piece', 0, message.index
     if isinstance(message, Statement):

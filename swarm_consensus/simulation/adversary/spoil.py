@@ -1,4 +1,4 @@
-"""Bytes that no honest robot would send: too long, too large, out of range, damaged."""
+"""Invalid payloads that no honest robot would send: oversized, out of range or corrupt."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ HUGE = (2**31, 2**62, 2**63 - 1)
 
 
 def oversized(random: Random, message: InstanceMessage, round_max: int) -> bytes:
-    """Return the bytes of a message in which something is longer or larger than it may be."""
+    """Return the encoded message with one oversized field."""
     loose = _loosened(message)
     if isinstance(loose, LoosePiece):
         data = random.randbytes(random.choice([1, LONG, 40_000]))
@@ -50,7 +50,7 @@ def oversized(random: Random, message: InstanceMessage, round_max: int) -> bytes
 
 
 def garbled(random: Random, message: InstanceMessage) -> bytes:
-    """Return the bytes of a message with values out of range, or with damaged bytes."""
+    """Return the encoded message with out-of-range values or corrupt bytes."""
     if random.random() < 0.4:
         return _damaged(random, CODEC.encode(message))
     loose = _loosened(message)
@@ -81,11 +81,11 @@ def garbled(random: Random, message: InstanceMessage) -> bytes:
 
 
 def _loosened(message: InstanceMessage) -> LoosePiece | LooseStatement | None:
-    """Return the message with no bounds; None: it is of another type."""
+    """Return an unbounded copy of a piece or statement, or None for other types."""
     try:
         loose: LoosePiece | LooseStatement = LOOSE.decode(CODEC.encode(message))
     except MalformedError:
-        # Only pieces and statements stand in that table.
+        # The LOOSE codec only knows pieces and statements.
         return None
     return loose
 

@@ -1,8 +1,9 @@
 """
-How the adversary orders what is in flight.
+Strategies by which the adversary orders in-flight messages.
 
-A style gives every message a *rank*: it is not delivered as long as one of a lower rank can be. So
-what is held back is held back as long as anything else can move, with no bound on the time.
+A style assigns every message a *rank*, and delivers a message only when none of lower rank is
+pending. A delayed message therefore waits as long as any other progress is possible, with no time
+limit.
 """
 
 from __future__ import annotations
@@ -19,9 +20,9 @@ RANKS = 5
 
 class Flight(NamedTuple):
     """
-    A message on its way.
+    An in-flight message.
 
-    :param number: counts all messages of a run.
+    :param number: sequence number within the run.
     """
 
     number: int
@@ -32,10 +33,10 @@ class Flight(NamedTuple):
 
 class Style:
     """
-    Delivers in random order; the others give ranks.
+    The base style, which delivers in random order; subclasses assign ranks.
 
     :param honest: robots that follow the protocol.
-    :param peek: (epoch, proposer, round) to the side of the coin, as far as the adversary knows it.
+    :param peek: maps (epoch, proposer, round) to the coin's outcome, if the adversary knows it.
     """
 
     newest_first = False
@@ -56,21 +57,21 @@ class Style:
         self._draw()
 
     def _draw(self) -> None:
-        """Draw what a style leaves to chance: whom it is about, and how."""
+        """Choose the style's random parameters, such as its target robots."""
 
     def rank(self, flight: Flight) -> int:
         """Return the rank of a message, 0 to RANKS - 1."""
         return 0
 
     def begin(self, epoch: int) -> None:
-        """Hear that a robot begins an epoch."""
+        """Handle a robot starting an epoch."""
 
     def add(self, flight: Flight) -> None:
-        """Take a message over."""
+        """Queue a message for delivery."""
         self._flights[self.rank(flight)].append(flight)
 
     def pick(self) -> Flight | None:
-        """Give the message that arrives next; None: none is in flight."""
+        """Return the next message to deliver, or None if nothing is in flight."""
         if self.tired:
             return self._any()
         for flights in self._flights:
@@ -82,9 +83,9 @@ class Style:
 
     def lose(self, robot: int, chance: float, heard: bool) -> int:
         """
-        Lose messages of a robot; returns how many were lost.
+        Drop random in-flight messages of a robot and return how many.
 
-        :param heard: those that it would hear; else those that it has said.
+        :param heard: True to drop messages to the robot, False to drop messages from it.
         """
         lost = 0
         for flights in self._flights:
@@ -99,7 +100,7 @@ class Style:
         return lost
 
     def __iter__(self) -> Iterator[Flight]:
-        """Give all that is in flight."""
+        """Yield all in-flight messages."""
         for flights in self._flights:
             yield from flights
 
@@ -121,13 +122,13 @@ class Style:
 
 
 class NewestFirst(Style):
-    """Last in, first out: what was sent first arrives last of all."""
+    """A style that delivers the newest message first (LIFO)."""
 
     newest_first = True
 
 
 class StarveLinks(Style):
-    """Some links, each in one direction, carry something only where nothing else can move."""
+    """A style that serves some one-way links only when nothing else is pending."""
 
     def _draw(self) -> None:
         share = self.random.choice([0.2, 0.5])
@@ -140,12 +141,12 @@ class StarveLinks(Style):
         self.newest_first = self.random.random() < 0.3
 
     def rank(self, flight: Flight) -> int:
-        """Hold back what is on a starved link."""
+        """Delay messages on starved links."""
         return int((flight.sender, flight.receiver) in self._starved)
 
 
 class StarveRobots(Style):
-    """Some honest robots hear, or are heard, only where nothing else can move."""
+    """A style that delivers to or from some honest robots only when nothing else is pending."""
 
     def _draw(self) -> None:
         count = self.random.randint(1, max(1, len(self.honest) // 2))
@@ -155,22 +156,22 @@ class StarveRobots(Style):
         self.newest_first = self.random.random() < 0.3
 
     def rank(self, flight: Flight) -> int:
-        """Hold back what a starved robot hears or says."""
+        """Delay messages to or from a starved robot."""
         return int(flight.receiver in self._deaf) + int(flight.sender in self._mute)
 
 
 class Halves(Style):
-    """The honest robots are in two halves that hear each other only where nothing else can move."""
+    """A style that splits the honest robots in two and delivers cross traffic last."""
 
     def _draw(self) -> None:
         shuffled = self.random.sample(self.honest, len(self.honest))
         self._left = frozenset(shuffled[: self.random.randint(1, max(1, len(self.honest) // 2))])
-        # Which half waits where both would have to hear of the other.
+        # Which half is served last when both have cross traffic pending.
         self._later = self.random.random() < 0.5
         self._honest = frozenset(self.honest)
 
     def rank(self, flight: Flight) -> int:
-        """Hold back what goes from one half to the other."""
+        """Delay messages between the two halves."""
         left = flight.receiver in self._left
         if flight.sender not in self._honest or (flight.sender in self._left) == left:
             return 0
@@ -178,14 +179,14 @@ class Halves(Style):
 
 
 class HoldTheEnd(Style):
-    """What the liars say comes at once, and what would let the last robot agree comes last."""
+    """A style that delivers the liars' messages first and END votes for one robot last."""
 
     def _draw(self) -> None:
         self._honest = frozenset(self.honest)
         self._last = self.random.choice(self.honest)
 
     def rank(self, flight: Flight) -> int:
-        """Hold back ends, and most of all from one robot."""
+        """Delay END votes, and longest those sent to one chosen robot."""
         if flight.sender not in self._honest:
             return 0
         message = flight.message
@@ -196,10 +197,10 @@ class HoldTheEnd(Style):
 
 
 class AgainstTheCoin(Style):
-    """Votes for the side that the coin does not show come first, as soon as it is known."""
+    """A style that delivers votes against the coin's outcome first, once it is known."""
 
     def rank(self, flight: Flight) -> int:
-        """Hold back the coin's side."""
+        """Delay votes for the coin's side."""
         message = flight.message
         if flight.sender not in self.honest:
             return 0
@@ -221,10 +222,10 @@ class AgainstTheCoin(Style):
 
 class SplitVotes(AgainstTheCoin):
     """
-    Makes the robots want different sides, and then goes against the coin.
+    A style that splits the robots' votes and then works against the coin.
 
-    The values of some proposers reach some robots first of all, and the others only when they have
-    voted against them; no vote about these values arrives before everything else has.
+    The values of some proposers reach some robots first, and the others only after they have voted
+    against them. Votes on these values arrive after all other messages.
     """
 
     def _draw(self) -> None:
@@ -236,7 +237,7 @@ class SplitVotes(AgainstTheCoin):
         self._late = frozenset(self.random.sample(self.honest, late))
 
     def rank(self, flight: Flight) -> int:
-        """Hold back what is about the targets."""
+        """Delay messages about the targets."""
         message = flight.message
         if isinstance(message, Piece):
             concerned = message.proposer in self._targets
@@ -255,10 +256,10 @@ class SplitVotes(AgainstTheCoin):
 
 
 class LateValues(Style):
-    """Hashes run ahead of the values that they are of."""
+    """A style that delivers hashes before their values."""
 
     def rank(self, flight: Flight) -> int:
-        """Hold back pieces, but for a few."""
+        """Delay all but a few pieces."""
         return int(isinstance(flight.message, Piece) and flight.number % 7 != 0)
 
 

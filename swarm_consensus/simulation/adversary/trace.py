@@ -1,8 +1,8 @@
 """
-What happened in a run: a hash over all of it, and on demand the lines for people.
+Trace of a run: a hash of all events and, on request, human-readable lines.
 
-The hash covers every message with its way and every reboot, so two runs with equal hashes were the
-same to the last byte.
+The hash covers every message, its route and every reboot, so runs with equal hashes are identical
+byte for byte.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ class Trace(TraceLines):
     """The trace of one run of the agreement."""
 
     def sent(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
-        """Take in what leaves a robot."""
+        """Record a sent message."""
         self._hash.update(f'{robot}>{receivers}{message!r}'.encode())
 
     def delivered(self, step: int, flight: Flight) -> None:
-        """Take in what arrives."""
+        """Record a delivered message."""
         self._hash.update(b'%d %d\n' % (flight.number, flight.receiver))
         if flight.number < 0:
-            # Forged by the scheduler, so that it was never sent.
+            # Forged by the scheduler, so it was never recorded as sent.
             self._hash.update(repr(flight.message).encode())
         if self._verbose:
             self._line(step, f'{flight.sender} -> {flight.receiver}: {flight.message!r}')
 
     def noted(self, step: int, text: str) -> None:
-        """Take in what else happens."""
+        """Record any other event."""
         self._hash.update(text.encode())
         if self._verbose:
             self._line(step, text)

@@ -1,8 +1,8 @@
 """
-What can be done to messages: taken apart, turned round, spoiled; and their form on the wire.
+Helpers to split, invert and corrupt messages, and their wire format.
 
-A statement is many words in one message. A network that delivers the words one by one, each at its
-own time, is harder than any real one, and the protocol has to stand it: every rule counts words.
+A statement bundles many parts (*words*) in one message. Delivering each part separately is harsher
+than any real network, but the protocol must tolerate it because every rule counts parts.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _LooseInt = Annotated[int, _ANY_INT]
 
 @value
 class LooseStatement:
-    """A `Statement` on the wire, with no bounds of its own."""
+    """The wire format of a `Statement`, without field bounds."""
 
     subject: str
     epoch: _LooseInt
@@ -50,7 +50,7 @@ class LooseStatement:
 
 @value
 class LoosePiece:
-    """A `Piece` on the wire, with no bounds of its own."""
+    """The wire format of a `Piece`, without field bounds."""
 
     subject: str
     epoch: _LooseInt
@@ -71,7 +71,7 @@ LOOSE: Codec[Any] = Codec(
 
 
 def arrived(data: bytes) -> InstanceMessage | None:
-    """Return what an honest robot reads in bytes; None: they are malformed, and dropped."""
+    """Decode bytes as an honest robot would; return None if they are malformed."""
     try:
         message: InstanceMessage = CODEC.decode(data)
     except MalformedError:
@@ -80,7 +80,7 @@ def arrived(data: bytes) -> InstanceMessage | None:
 
 
 def words(message: InstanceMessage) -> Iterator[InstanceMessage]:
-    """Take a statement apart; anything else stays whole."""
+    """Split a statement into single parts; yield other messages unchanged."""
     if not isinstance(message, Statement):
         yield message
         return
@@ -99,7 +99,7 @@ def words(message: InstanceMessage) -> Iterator[InstanceMessage]:
 
 
 def about(message: InstanceMessage) -> int | None:
-    """Return which proposer a message is about; None: more than one, or nobody."""
+    """Return the proposer that a message is about, or None unless there is exactly one."""
     if isinstance(message, Piece | PiecesWanted):
         return message.proposer
     if not isinstance(message, Statement):
@@ -112,7 +112,7 @@ def about(message: InstanceMessage) -> int | None:
 
 
 def turned(statement: Statement, proposers: Container[int]) -> Statement:
-    """Return the statement with the other side in every vote about some proposers."""
+    """Return the statement with all votes on the given proposers inverted."""
     votes: list[Vote] = []
     for kind, round_, side, mask in statement.votes:
         concerned = [proposer for proposer in members(mask) if proposer in proposers]
@@ -125,7 +125,7 @@ def turned(statement: Statement, proposers: Container[int]) -> Statement:
 
 
 def other_side(kind: Kind, value: int) -> int:
-    """Return the vote for the other side; what is for neither or for both stays."""
+    """Return the inverted vote; votes for neither or both sides are unchanged."""
     if kind is Kind.CONF:
         return 3 - value if value < 3 else value
     return 1 - value if value < 2 else value

@@ -1,6 +1,6 @@
 """
-Tasks in a simulated swarm: robots that drive, work, die and are cut off, and what must hold.
+Simulation and invariants of task allocation while robots drive, work, crash and disconnect.
 
-The robots are the real runtimes in a `World`; what a user's node would do at each of them is done
-here (`crew.py`), and `storm.py` brings the troubles and holds the rules.
+The robots are real runtimes in a `World`. `crew.py` simulates the user's node on each robot;
+`storm.py` injects faults and checks the invariants.
 """

@@ -1,8 +1,8 @@
 """
-What the users' nodes do: drive to tasks, work, stop when told to, and say what became of it.
+Simulated user nodes: they drive to tasks, work, stop on request and report the outcome.
 
-It is seen from outside who is at work on what, and that is held against the promise: no task is
-ever with two robots, unless it takes as many, and none is begun again once it is done.
+The crew observes which robot works on which task and checks the guarantees: a task is never with
+two robots unless it requires that many, and a finished task is never restarted.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ from swarm_consensus.simulation.world import World
 @dataclass(slots=True)
 class _Job:
     """
-    What a robot is at.
+    The task that a robot is working on.
 
-    :ivar ends_ns: when it is done, in world time.
-    :ivar stops_ns: when it has stopped, where it was told to; -1: it was not.
+    :ivar ends_ns: completion time, in world time.
+    :ivar stops_ns: time at which the robot stops after a stop request; -1 if there was none.
     """
 
     record: TaskRecord
@@ -43,12 +43,12 @@ class _Job:
 
 class Crew:
     """
-    The user's node of every robot.
+    The simulated user nodes of all robots.
 
-    :param stop_ns: longest that a robot takes to stop.
-    :param random: what goes wrong.
-    :ivar finished: tasks that a robot was through with, how often.
-    :ivar told: records of tasks as robots told of them, by name, the newest.
+    :param stop_ns: maximum time that a robot takes to stop.
+    :param random: source of random failures and delays.
+    :ivar finished: number of completions of each task.
+    :ivar told: newest reported record of each task, by name.
     """
 
     def __init__(
@@ -66,19 +66,19 @@ class Crew:
 
     @property
     def busy(self) -> tuple[str, ...]:
-        """Return the robots that are at work."""
+        """Return the robots that are working on a task."""
         return tuple(self._jobs)
 
     def report_places(self) -> None:
-        """Let every robot that is up say that it is on duty, and where."""
+        """Report the availability and position of every running robot."""
         for robot, worker in self._workers.items():
             self._world.put(robot, WorkerUpdate(worker))
 
     def hear(self, now_ns: int, robot: str, output: Output) -> None:
         """
-        Do what a robot is told.
+        Handle an output of a robot's runtime.
 
-        :raises InvariantBroken: a robot begins what another one is at, or what is done.
+        :raises InvariantBroken: a robot starts a task that is finished or held by another robot.
         """
         if isinstance(output, TaskChanged):
             self._note(output.record)
@@ -92,7 +92,7 @@ class Crew:
                 self._world.at(job.stops_ns, lambda: self._end(robot, job))
 
     def lose(self, robot: str) -> None:
-        """Note that a robot has lost its power, and stands still."""
+        """Discard the job of a robot that has lost power."""
         self._jobs.pop(robot, None)
 
     def _note(self, record: TaskRecord) -> None:
@@ -126,7 +126,7 @@ class Crew:
         self._world.at(ends_ns, lambda: self._end(robot, job))
 
     def _end(self, robot: str, job: _Job) -> None:
-        """Have a robot be through with a job, or at rest."""
+        """Finish or stop a robot's job."""
         if self._jobs.get(robot) is not job:
             return
         done = self._world.now_ns >= job.ends_ns

@@ -1,6 +1,6 @@
 """
-One seed, one run: tasks come in while robots die at work, are cut off, stall and hear badly; then
-all is healed, and every task that was acknowledged must end, with its reason.
+One seeded run: tasks arrive while robots crash, disconnect, stall and lose packets. Then all faults
+are healed, and every acknowledged task must end, with a reason.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.world import World
 
 TROUBLED_NS = 60 * SECOND
-# Time for a healed swarm to be through with all that is left.
+# Time allowed for a healed swarm to finish the remaining tasks.
 CALM_NS_MAX = 300 * SECOND
 STEP_NS = SECOND // 2
 FIELD_M = 60.0
@@ -33,12 +33,12 @@ FIELD_M = 60.0
 @value
 class Report:
     """
-    What a run came to.
+    The result of a run.
 
-    :param ended: how many tasks ended in which way.
-    :param again: tasks that a robot was through with, and nobody heard of it in time, so that
-        another one did it again.
-    :param digest: of all that was told.
+    :param ended: number of tasks per final status.
+    :param again: number of tasks repeated by another robot because their completion was not
+        reported in time.
+    :param digest: hash of all outputs.
     """
 
     robots: int
@@ -57,7 +57,7 @@ class Storm:
     """
     The run of one seed.
 
-    :param troubled_ns: for how long there are troubles.
+    :param troubled_ns: duration of fault injection.
     """
 
     def __init__(self, seed: int, troubled_ns: int = TROUBLED_NS) -> None:
@@ -99,7 +99,7 @@ class Storm:
             for robot in self._robots
         }
         for robot in self._robots:
-            # Within the drift that the settings allow for.
+            # Stay within the clock drift that the settings allow.
             self.world.skew(robot, random.randint(980, 1020))
         self.crew = Crew(self.world, workers, settings.stop_ns, Random(f'{seed}/crew'))
         self._added: dict[int, str] = {}
@@ -119,7 +119,7 @@ class Storm:
         """
         Run to the end.
 
-        :raises InvariantBroken: a rule does not hold.
+        :raises InvariantBroken: an invariant is violated.
         """
         world, random = self.world, self._random
         while world.now_ns < self._troubled_ns:
@@ -146,7 +146,7 @@ class Storm:
             self.world.run(min(until_ns, self.world.now_ns + STEP_NS))
 
     def _ask(self) -> None:
-        """Have some tasks added, and one cancelled now and then."""
+        """Add some tasks and occasionally cancel one."""
         random = self._random
         for _ in range(random.choice((0, 1, 1, 2, 7))):
             self._asked += 1
@@ -173,7 +173,7 @@ class Storm:
         robot = random.choice(self._robots)
         kind = random.randrange(8)
         if kind < 2:
-            # In the middle of its task, if any robot is at one.
+            # Prefer a robot that is in the middle of a task.
             robot = random.choice(self.crew.busy or (robot,))
             if world.up(robot):
                 world.crash(robot)
@@ -192,7 +192,7 @@ class Storm:
             world.network.split([])
 
     def _left(self) -> str:
-        """Return what has not ended; '' for nothing."""
+        """Return a description of the unfinished work, or '' if there is none."""
         books = []
         for robot in self._robots:
             runtime = self.world.runtime(robot)
@@ -207,7 +207,7 @@ class Storm:
         for name in sorted(self._acknowledged):
             record = books[0].record(name)
             if record is None:
-                # As long as the log is not applied again; for good it would be forgotten.
+                # Expected until the log is replayed; if it persists, the task was lost.
                 return f'{name}, which was acknowledged, is not there'
             if record.status is not TaskStatus.DONE and not record.reason:
                 raise InvariantBroken('tasks', f'{name} ended as {record.status} without a reason')

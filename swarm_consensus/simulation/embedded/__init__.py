@@ -1,6 +1,7 @@
 """
-A world for robots to be in: walls, objects, differential drives, lidars, cameras and a radio.
+A simulated world: walls, objects, differential drives, lidars, cameras and a radio.
 
-`arena.py` says what is where, `physics.py` moves it and looks at it (MuJoCo), `radio.py` says who
-hears whom. Nothing here knows what robots do; time passes only when somebody lets it.
+`arena.py` defines the layout, `physics.py` simulates motion and sensors (MuJoCo), and `radio.py`
+computes radio links. The package has no robot behaviour; time advances only when the caller steps
+it.
 """

@@ -1,7 +1,7 @@
 """
-What is where: walls that robots know, objects that they do not, and where robots begin.
+The arena layout: known walls, unknown objects and start poses.
 
-Everything is in metres in one frame, x to the right and y up as seen from above (REP-103), with the
+All coordinates are in metres in one frame: x right and y up as seen from above (REP-103), with the
 origin in the lower left corner.
 """
 
@@ -19,10 +19,10 @@ from swarm_consensus.protocols.values import value
 LABELS = ('crate', 'barrel', 'ball', 'cone')
 WIDTH_M, HEIGHT_M = 10.0, 8.0
 WALL_M = 0.1
-# Objects stand so far from each other and from walls, or no robot could get between.
+# Minimum distance between objects and from walls, so that robots can pass.
 APART_M, FROM_WALL_M = 1.3, 0.7
 START_APART_M, START_FROM_WALL_M = 0.7, 0.5
-# The circle that a robot turns in, with some air.
+# Radius in which a robot turns, plus a margin.
 ROBOT_M = 0.2
 TRIES_MAX = 10_000
 
@@ -33,7 +33,7 @@ OBJECTS_MAX, ROBOTS_MAX = 12, 20
 
 @value
 class Wall:
-    """A wall, as the rectangle that it stands on."""
+    """The rectangular footprint of a wall."""
 
     left_m: float
     bottom_m: float
@@ -54,9 +54,9 @@ class Thing:
     An object to find.
 
     :param label: one of LABELS.
-    :param yaw: how it is turned, in rad.
-    :param color: red, green, blue, 0..1; says nothing about the label.
-    :param moves: whether `Physics.move` can put it elsewhere.
+    :param yaw: orientation, in rad.
+    :param color: red, green, blue, 0..1; independent of the label.
+    :param moves: whether `Physics.move` can move it.
     """
 
     label: str
@@ -70,7 +70,7 @@ class Thing:
 @value
 class Arena:
     """
-    A world before anything moves.
+    The initial state of a world.
 
     :param starts: x, y in m and yaw in rad of each robot, by its name.
     :param area: the rectangle in which robots can navigate.
@@ -83,7 +83,7 @@ class Arena:
 
     def wall_distance(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
         """
-        Return how far points are from the nearest wall, in m; 0 within one.
+        Return each point's distance to the nearest wall, in m; 0 inside a wall.
 
         :param points: shape (n, 2).
         """
@@ -96,12 +96,12 @@ class Arena:
         return nearest
 
     def walls_between(self, a: Place, b: Place) -> int:
-        """Return how many walls the line between two places goes through."""
+        """Return how many walls the line between two positions crosses."""
         return sum(_crosses(a, b, wall) for wall in self.walls)
 
 
 def rooms() -> tuple[Wall, ...]:
-    """Return the walls: around the area, and between its four rooms, with doors."""
+    """Return the outer walls and the walls between the four rooms, with doorways."""
     w, h, t = WIDTH_M, HEIGHT_M, WALL_M
     outer = (Wall(0, 0, w, t), Wall(0, h - t, w, h), Wall(0, 0, t, h), Wall(w - t, 0, w, h))
     return (
@@ -124,13 +124,13 @@ def draw(
     moving: int = 0,
 ) -> Arena:
     """
-    Draw where things are.
+    Generate a random arena.
 
-    :param starts: where the robots begin, x, y in m and yaw in rad of each; (): that is drawn, too.
-    :param in_reach: whether a robot in one place reaches one in another; each robot whose start is
-        drawn reaches one that was drawn before. None: they begin anywhere.
-    :param moving: how many of the objects can be moved.
-    :raises ValueError: more robots or objects than there is room for, or a start where none is.
+    :param starts: start pose of each robot, x, y in m and yaw in rad; () chooses them at random.
+    :param in_reach: whether two positions are in radio range; each random start is in range of an
+        earlier one. None allows any position.
+    :param moving: number of movable objects.
+    :raises ValueError: the robots or objects do not fit, or a start pose is invalid.
     """
     if not 1 <= len(robots) <= ROBOTS_MAX:
         raise ValueError(f'the area takes 1 to {ROBOTS_MAX} robots, not {len(robots)}')
@@ -145,7 +145,7 @@ def draw(
     for number in range(objects):
         x_m, y_m = _place(random, empty, places, APART_M, FROM_WALL_M)
         places.append((x_m, y_m))
-        # All classes come about as often, in any order.
+        # Cycle through the labels so that all are about equally frequent.
         label = LABELS[number % len(LABELS)]
         color = (random.random(), random.random(), random.random())
         yaw = random.uniform(-math.pi, math.pi)
@@ -167,7 +167,7 @@ def draw(
 
 
 def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]) -> list[Place]:
-    """Return where robots begin, if they can."""
+    """Validate the start poses and return their positions."""
     if not starts:
         return []
     if len(starts) != len(robots):
@@ -206,7 +206,7 @@ def _place(
 
 
 def _crosses(a: Place, b: Place, wall: Wall) -> bool:
-    """Return whether a line meets a rectangle (Liang and Barsky, 1984)."""
+    """Return whether a line segment intersects a rectangle (Liang and Barsky, 1984)."""
     first, last = 0.0, 1.0
     for start, way, low, high in (
         (a[0], b[0] - a[0], wall.left_m, wall.right_m),

@@ -1,8 +1,9 @@
 """
-An arena as MuJoCo takes it (MJCF): walls, things, and robots with two wheels and two casters.
+The MuJoCo model (MJCF) of an arena: walls, objects, and robots with two wheels and two casters.
 
-A caster slides without friction: condim 1, and its priority above the floor's, or the floor would
-have its say. Shadows and reflections are off, which makes pictures ten times cheaper.
+Casters slide without friction: they use condim 1 and a higher priority than the floor, whose
+friction would apply otherwise. Shadows and reflections are off, which makes rendering ten times
+faster.
 """
 
 from __future__ import annotations
@@ -14,11 +15,11 @@ from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M,
 WHEEL_M, TRACK_M = 0.05, 0.3
 MAST_M, BODY_M = 0.11, 0.16
 CAMERA_HEIGHT_M, LIDAR_HEIGHT_M = 0.34, 0.22
-# The camera is so far before the middle of its robot, and looks down by so much in 1 m.
+# Forward offset of the camera from the robot's centre, and its downward slope per metre.
 CAMERA_AHEAD_M, CAMERA_DOWN = MAST_M + 0.02, 0.12
 # Vertical field of view of the cameras, in degrees.
 CAMERA_FOV_DEG = 55.0
-# The camera that looks down on all of it: where it hangs, and its vertical field of view.
+# Height and vertical field of view of the overhead camera.
 TOP_HEIGHT_M, TOP_FOV_DEG = 11.0, 42.0
 STEP_S = 0.005
 WALL_HEIGHT_M = 0.8
@@ -40,7 +41,7 @@ assert set(SHAPES) == set(LABELS)
 
 
 def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
-    """Return the model of an arena, whose pictures are at most of this size in pixels."""
+    """Return the MJCF of an arena, for images up to the given size in pixels."""
     things = '\n'.join(_thing(number, thing) for number, thing in enumerate(arena.things))
     walls = '\n'.join(
         f'<geom type="box" group="1" {_rgba(WALL_RGB)} '

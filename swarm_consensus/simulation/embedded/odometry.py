@@ -1,7 +1,8 @@
 """
-Where a robot takes itself to be by its wheels alone, as real ones do.
+Wheel odometry: a pose estimate from wheel rotation alone, as on real robots.
 
-It begins at the origin, looking along x (frame `odom` of REP-105), and drifts as wheels slip.
+The pose starts at the origin, facing along x (frame `odom` of REP-105), and drifts as the wheels
+slip.
 """
 
 from __future__ import annotations
@@ -15,12 +16,12 @@ class WheelOdometry:
     """
     Dead reckoning of a differential drive.
 
-    :param left_rad: how far the left wheel has turned so far.
-    :param right_rad: how far the right one has.
-    :param at_s: when that was.
-    :ivar x_m: where it is, and `y_m` with it; `yaw` in rad, which way it looks, -pi..pi.
-    :ivar speed_mps: how fast it went ahead since the update before the last one.
-    :ivar turn_radps: how fast it turned to the left meanwhile.
+    :param left_rad: initial rotation of the left wheel.
+    :param right_rad: initial rotation of the right wheel.
+    :param at_s: time of the initial readings.
+    :ivar x_m: position, together with `y_m`; `yaw` is the heading in rad, -pi..pi.
+    :ivar speed_mps: forward speed between the last two updates.
+    :ivar turn_radps: counter-clockwise turn rate between the last two updates.
     """
 
     __slots__ = ('_at_s', '_left', '_right', 'speed_mps', 'turn_radps', 'x_m', 'y_m', 'yaw')
@@ -37,16 +38,16 @@ class WheelOdometry:
 
     def update(self, left_rad: float, right_rad: float, at_s: float) -> None:
         """
-        Take in how far the wheels have turned.
+        Update the pose from the wheel rotations.
 
-        :param at_s: now; later than at the update before.
+        :param at_s: current time; must be later than the previous update.
         """
         seconds, self._at_s = at_s - self._at_s, at_s
         left_m = (left_rad - self._left) * WHEEL_M
         right_m = (right_rad - self._right) * WHEEL_M
         self._left, self._right = left_rad, right_rad
         ahead, turned = (left_m + right_m) / 2.0, (right_m - left_m) / TRACK_M
-        # On an arc the chord points half-way between how it looked and how it looks.
+        # The chord of an arc points halfway between the old and the new heading.
         middle = self.yaw + turned / 2.0
         chord = ahead * _sinc(turned / 2.0)
         self.x_m += chord * math.cos(middle)
@@ -56,5 +57,5 @@ class WheelOdometry:
 
 
 def _sinc(angle: float) -> float:
-    """Return sin(a) / a: the chord of an arc by its length."""
+    """Return sin(a) / a, the ratio of an arc's chord to its length."""
     return math.sin(angle) / angle if abs(angle) > 1e-9 else 1.0

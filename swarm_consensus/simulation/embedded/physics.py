@@ -1,7 +1,7 @@
 """
-The arena in motion: wheels, lidars and cameras by MuJoCo, which comes with the extra `sim`.
+Simulation of wheels, lidars and cameras with MuJoCo, installed by the `sim` extra.
 
-One thread; pictures are rendered headless (EGL, or OSMesa where MUJOCO_GL says so).
+Single-threaded; images are rendered headless (EGL, or OSMesa if MUJOCO_GL selects it).
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ SPEED_MPS_MAX, TURN_RADPS_MAX = 0.6, 2.5
 
 
 def _load(*, render: bool = True) -> Any:
-    """Import MuJoCo, which looks at its import for how to render, and then only."""
+    """Import MuJoCo, which selects its rendering backend only at import time."""
     os.environ.setdefault('MUJOCO_GL', 'egl' if render else 'disable')
     import mujoco
 
@@ -41,9 +41,9 @@ def _load(*, render: bool = True) -> Any:
 @functools.cache
 def missing(*, render: bool = True) -> str:
     """
-    Return why nothing can be simulated here; '' if it can.
+    Return why the simulation cannot run here, or '' if it can.
 
-    :param render: and what is needed for pictures as well.
+    :param render: whether to also check the rendering requirements.
     """
     try:
         mujoco = _load(render=render)
@@ -61,7 +61,7 @@ def missing(*, render: bool = True) -> str:
 
 
 def _no_graphics(error: Exception) -> str:
-    """Return what to do where the libraries that render headless are not there, or do not work."""
+    """Return advice for missing or broken headless rendering libraries."""
     way = os.environ['MUJOCO_GL']
     return (
         f'MuJoCo cannot render with MUJOCO_GL={way} here ({error}): install libegl1 and '
@@ -71,13 +71,12 @@ def _no_graphics(error: Exception) -> str:
 
 class Physics:
     """
-    The bodies of all robots; a context manager, which has to be left before the program ends.
+    The physics of all robots; a context manager that must be exited before the program ends.
 
-    :param picture: width and height of the cameras in pixels.
-    :param top: width and height of the view from above.
+    :param picture: width and height of the camera images in pixels.
+    :param top: width and height of the overhead image.
     :param model: MJCF to load instead of the arena's standard model.
-    :raises ImportError: MuJoCo is not installed; `missing` says so beforehand, and whether it can
-        render.
+    :raises ImportError: MuJoCo is not installed; call `missing` first to check this and rendering.
     """
 
     def __init__(
@@ -124,17 +123,17 @@ class Physics:
 
     @property
     def time_s(self) -> float:
-        """Return how much time has passed."""
+        """Return the elapsed simulation time."""
         return self._steps * STEP_S
 
     def run(self, seconds: float) -> None:
-        """Let time pass, in whole steps of STEP_S."""
+        """Advance the simulation in whole steps of STEP_S."""
         steps = round(seconds / STEP_S)
         self._steps += steps
         self._mujoco.mj_step(self.model, self.data, steps)
 
     def drive(self, robot: str, speed_mps: float, turn_radps: float) -> None:
-        """Have a robot go forward and turn to the left; both are cut to what it can."""
+        """Set a robot's forward and counter-clockwise velocity, clamped to its limits."""
         speed = max(-SPEED_MPS_MAX, min(SPEED_MPS_MAX, speed_mps))
         turn = max(-TURN_RADPS_MAX, min(TURN_RADPS_MAX, turn_radps))
         left, right = self._motors[robot]
@@ -152,12 +151,12 @@ class Physics:
         return float(x), float(y), yaw
 
     def wheels(self, robot: str) -> tuple[float, float]:
-        """Return how far the left and the right wheel of a robot have turned, in rad."""
+        """Return the rotation of a robot's left and right wheels, in rad."""
         left, right = self._axles[robot]
         return float(self.data.qpos[left]), float(self.data.qpos[right])
 
     def place(self, robot: str, x_m: float, y_m: float, yaw: float) -> None:
-        """Put a robot somewhere, at rest."""
+        """Teleport a robot to a pose, at rest."""
         at = self._joints[robot]
         half = yaw / 2.0
         self.data.qpos[at : at + 7] = (x_m, y_m, 0.0, math.cos(half), 0.0, 0.0, math.sin(half))
@@ -165,7 +164,7 @@ class Physics:
         self._mujoco.mj_forward(self.model, self.data)
 
     def thing(self, number: int) -> tuple[float, float]:
-        """Return where a thing of the arena is now."""
+        """Return the current position of an object."""
         thing = self.arena.things[number]
         if not thing.moves:
             return thing.x_m, thing.y_m
@@ -173,18 +172,18 @@ class Physics:
         return float(x_m), float(y_m)
 
     def move(self, number: int, x_m: float, y_m: float) -> None:
-        """Put a thing of the arena that moves elsewhere; robots in its way are pushed."""
+        """Move a movable object; robots in its way are pushed."""
         self.data.mocap_pos[self.model.body(f'thing/{number}').mocapid[0], :2] = x_m, y_m
 
     def paint(self, thing: int, color: tuple[float, float, float]) -> None:
-        """Give a thing of the arena another color, 0..1."""
+        """Set the color of an object, with components in 0..1."""
         self.model.geom(f'thing/{thing}').rgba[:3] = color
 
     def scan(self, robot: str) -> NDArray[np.float64]:
         """
         Return the ranges of a robot's lidar in m, counter-clockwise from straight ahead.
 
-        Shape (RAYS,); LIDAR_RANGE_M where nothing is nearer.
+        The shape is (RAYS,); rays without a hit are LIDAR_RANGE_M.
         """
         x_m, y_m, yaw = self.pose(robot)
         cos, sin = math.cos(yaw), math.sin(yaw)
@@ -207,14 +206,15 @@ class Physics:
         return np.where(ranges < 0.0, LIDAR_RANGE_M, np.minimum(ranges, LIDAR_RANGE_M))
 
     def look(self, robot: str) -> NDArray[np.uint8]:
-        """Return the picture of a robot's camera, shape (height, width, 3), RGB."""
+        """Return the RGB image of a robot's camera, shape (height, width, 3)."""
         return self._render(robot, self.picture_size)
 
     def depth(self, robot: str) -> NDArray[np.float32]:
         """
-        Return how far ahead of a robot's camera lies what each pixel of its picture shows, in m.
+        Return the depth image of a robot's camera, in m.
 
-        Shape (height, width), along the axis of the camera; inf beyond DEPTH_RANGE_M.
+        The shape is (height, width). Depth is measured along the camera axis, and is inf beyond
+        DEPTH_RANGE_M.
         """
         renderer = self._renderer(self.picture_size)
         renderer.enable_depth_rendering()
@@ -227,9 +227,9 @@ class Physics:
 
     def shown(self, robot: str) -> NDArray[np.int64]:
         """
-        Return which thing of the arena each pixel of a robot's picture shows, by its number there.
+        Return the index of the object shown by each pixel of a robot's camera.
 
-        Shape (height, width); -1 where it shows no thing.
+        The shape is (height, width); pixels without an object are -1.
         """
         renderer = self._renderer(self.picture_size)
         renderer.enable_segmentation_rendering()
@@ -238,14 +238,14 @@ class Physics:
             geometries = renderer.render()[..., 0]
         finally:
             renderer.disable_segmentation_rendering()
-        # Last stands what -1, the background, finds.
+        # The extra last element is for the background, whose index is -1.
         numbers = np.full(self.model.ngeom + 1, -1)
         for number in range(len(self.arena.things)):
             numbers[self.model.geom(f'thing/{number}').id] = number
         return np.asarray(numbers[geometries])
 
     def look_down(self) -> NDArray[np.uint8]:
-        """Return a picture of everything from above, RGB."""
+        """Return an overhead RGB image of the arena."""
         return self._render('top', self._top_size)
 
     @property
@@ -268,6 +268,6 @@ class Physics:
         return renderer
 
     def close(self) -> None:
-        """Give the graphics back."""
+        """Release the graphics resources."""
         while self._renderers:
             self._renderers.popitem()[1].close()

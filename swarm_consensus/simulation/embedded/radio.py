@@ -1,8 +1,8 @@
 """
-Who hears whom: the radio has a range, and walls in the line of sight shadow it.
+Radio connectivity with a limited range, attenuated by walls in the line of sight.
 
-Each wall weakens a frame as so many metres more would: the multi-wall model (COST 231, chapter 4)
-with a hard edge in place of a fading one.
+Each wall counts as a fixed extra distance: the multi-wall model (COST 231, chapter 4) with a hard
+cutoff instead of fading.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ WALL_METRES = 2.0
 
 class ShadowedRadio:
     """
-    The reach of every robot, where it is now.
+    The radio links between robots at their current positions.
 
-    :param range_m: how far a frame gets in the open.
-    :param wall_m: as how many metres a wall counts.
+    :param range_m: range in open space.
+    :param wall_m: extra distance per wall.
     """
 
     def __init__(self, arena: Arena, range_m: float = RANGE_M, wall_m: float = WALL_METRES) -> None:
@@ -33,11 +33,11 @@ class ShadowedRadio:
 
     @property
     def links(self) -> frozenset[tuple[str, str]]:
-        """Return who hears whom, both ways."""
+        """Return the (sender, receiver) pairs in range, in both directions."""
         return self._links
 
     def move(self, places: Mapping[str, tuple[float, float]]) -> None:
-        """Take note of where robots are, x and y in m."""
+        """Update the links from the robots' positions, x and y in m."""
         links = set()
         for (one, here), (other, there) in itertools.combinations(places.items(), 2):
             if self.path_m(here, there) <= self._range_m:
@@ -45,9 +45,9 @@ class ShadowedRadio:
         self._links = frozenset(links)
 
     def path_m(self, here: tuple[float, float], there: tuple[float, float]) -> float:
-        """Return the distance between two places, with what walls between count."""
+        """Return the distance between two positions, including the wall penalty."""
         return math.dist(here, there) + self._wall_m * self._arena.walls_between(here, there)
 
     def reach(self, sender: str, receiver: str) -> bool:
-        """Return whether a frame of one robot gets to another one now."""
+        """Return whether `receiver` is currently in range of `sender`."""
         return (sender, receiver) in self._links

@@ -1,1 +1,1 @@
-"""The event log of robots on virtual time: streams that several of them hold."""
+"""Simulation of the event log on virtual time, with streams replicated across robots."""

@@ -1,6 +1,6 @@
 """
-A robot that was away gets what it has missed of a stream from one that has few bytes a second: how
-fast, and what the log of the swarm notices of it.
+Benchmark of a returning robot that catches up on a stream from a peer with a small byte budget: its
+throughput and its effect on the Raft log.
 """
 
 from __future__ import annotations
@@ -37,12 +37,12 @@ COMMIT_EVERY_NS = 100 * MILLISECOND
 @value
 class Report:
     """
-    What a run came to.
+    The result of a run.
 
-    :param share: of the byte budget of one robot that went into data of records.
-    :param idle_ms: commits before, the median and the slowest.
-    :param busy_ms: the same while the robot caught up.
-    :param elections: how often the swarm has changed its leader meanwhile.
+    :param share: fraction of one robot's byte budget spent on record data.
+    :param idle_ms: median and maximum commit latency before the catch-up.
+    :param busy_ms: median and maximum commit latency during the catch-up.
+    :param elections: number of leader changes during the catch-up.
     """
 
     share: float
@@ -53,10 +53,10 @@ class Report:
 
 class CatchingUp(RobotLogs):
     """
-    The run.
+    One run of the catch-up benchmark.
 
     :param rate: byte budget of each robot.
-    :param seconds: of the whole budget, which the records would take.
+    :param seconds: size of the backlog, in seconds of the full byte budget.
     """
 
     def __init__(self, seed: int, rate: int, seconds: int) -> None:
@@ -81,13 +81,13 @@ class CatchingUp(RobotLogs):
         )
 
     def hear(self, now_ns: int, robot: str, output: Output) -> None:
-        """Note how long each commit took."""
+        """Record the latency of each commit."""
         super().hear(now_ns, robot, output)
         if isinstance(output, KeyValueResponse) and output.key in self._begun:
             self._took_ms.append((now_ns - self._begun.pop(output.key)) / MILLISECOND)
 
     def _commit(self, robot: str, until_ns: int) -> None:
-        """Have a robot commit something now and then."""
+        """Make a robot commit periodically."""
         key = self.world.now_ns
         if key < until_ns:
             self.world.at(key + COMMIT_EVERY_NS, lambda: self._commit(robot, until_ns))
@@ -111,10 +111,10 @@ class CatchingUp(RobotLogs):
             self.world.run(self.world.now_ns + 10 * MILLISECOND)
 
     def _fall_behind(self) -> None:
-        """Write all records while the late robot is away, and have it begin to fetch them."""
+        """Write all records while the late robot is down, then restart it to fetch them."""
         self.world.crash(LATE)
         for number in range(0, self._count, 50):
-            # Random, so that nothing is gained by compression.
+            # Use random data so that compression has no effect.
             records = [NewRecord(self._contents.randbytes(RECORD_BYTES), EVENTS) for _ in range(50)]
             append = Append(tuple(records), 'p', number + 1)
             self.append(WRITER, STREAM, append, 1, lambda _: None)
@@ -122,7 +122,7 @@ class CatchingUp(RobotLogs):
         self._wait('the first records', lambda: self._end(LATE))
 
     def run(self) -> Report:
-        """Run to the end, with commits."""
+        """Run the benchmark and measure commit latency."""
         world = self.world
         world.run(10 * SECOND)
         self._commit(OTHER, world.now_ns + 10 * SECOND)
@@ -139,9 +139,9 @@ class CatchingUp(RobotLogs):
 
     def run_elections(self, count: int) -> tuple[float, float]:
         """
-        In place of `run`: return the median of so many elections before, and meanwhile, in ms.
+        Return the median election time before and during catch-up, in ms; replaces `run`.
 
-        :raises ValueError: the robot has caught up before the last one.
+        :raises ValueError: the robot caught up before the last election.
         """
         self.world.run(10 * SECOND)
         idle_ms = median([self._election_ms() for _ in range(count)])
@@ -152,7 +152,7 @@ class CatchingUp(RobotLogs):
         return idle_ms, busy_ms
 
     def _election_ms(self) -> float:
-        """Return how long the two robots that copy need to elect one of them."""
+        """Return how long the two copying robots take to elect a leader."""
         world = self.world
         world.put(OTHER, TransferRequest(0, OTHER, 5 * SECOND))
         self._wait('the transfer', lambda: self._look(OTHER)[0] is Role.LEADER)

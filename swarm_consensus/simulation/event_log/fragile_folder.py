@@ -1,8 +1,8 @@
 """
-The folder of a stream, on a disk that loses its power or whose program dies at any step.
+A simulated stream directory that can suffer a power failure or process crash at any step.
 
-Each call of the port has steps; the crash comes ahead of the one with a given number. What no sync
-has covered is there afterwards, or not, or in part: each sector of 512 bytes for itself.
+Each call of the port consists of steps, and the crash occurs before a given step. Unsynced data may
+survive fully, partly or not at all, independently for each 512-byte sector.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ SECTOR = 512
 
 class FragileFolder:
     """
-    Files in memory.
+    An in-memory directory with crash injection.
 
-    :param crash_at: number of the step that does not come, from 1 on; 0: all come.
-    :param room: bytes that fit on the disk.
-    :ivar steps: how many there were.
+    :param crash_at: number of the step before which to crash, starting at 1; 0 disables it.
+    :param room: disk capacity in bytes.
+    :ivar steps: number of steps so far.
     """
 
     def __init__(self, files: dict[str, bytes], crash_at: int = 0, room: int = 1 << 40) -> None:
@@ -30,7 +30,7 @@ class FragileFolder:
         self.room = room
         self.steps = 0
         self.crash_at = crash_at
-        # As the disk surely has it.
+        # File contents known to be durable.
         self._synced = dict(files)
 
     def _step(self) -> None:
@@ -52,13 +52,13 @@ class FragileFolder:
         return len(self.files[name])
 
     def read(self, name: str, at: int = 0, size: int = -1) -> bytes:
-        """Return what stands from a place on."""
+        """Return the contents of a file from an offset."""
         if name not in self.files:
             raise OSError(errno.ENOENT, 'No such file or directory')
         return self.files[name][at:] if size < 0 else self.files[name][at : at + size]
 
     def create(self, name: str, data: bytes) -> None:
-        """Make a file, or put another one into its place."""
+        """Create or replace a file."""
         self._step()
         self._require_room(name, len(data))
         self.files[name + UNFINISHED] = data[: len(data) // 2]
@@ -68,18 +68,18 @@ class FragileFolder:
         self._step()
 
     def write(self, name: str, at: int, data: bytes) -> None:
-        """Write over a file from a place on."""
+        """Overwrite a file from an offset."""
         self._step()
         self.files[name] = self.files[name][:at] + self.files[name][at : at + len(data)]
         if len(data) > 1:
-            # A program that is killed leaves what the system had taken.
+            # A killed process leaves behind the part that the OS had accepted.
             self.files[name] = self.files[name][:at] + data[: len(data) // 2]
         self._step()
         self._require_room(name, at + len(data))
         self.files[name] = self.files[name][:at] + data
 
     def sync(self, name: str) -> None:
-        """Have the disk take what was written to a file."""
+        """Flush a file to disk."""
         self._step()
         self._synced[name] = self.files[name]
         self._step()
@@ -92,10 +92,10 @@ class FragileFolder:
         self._step()
 
     def close(self) -> None:
-        """Let go of open files."""
+        """Release open files."""
 
     def after_power_failure(self, random: Random) -> dict[str, bytes]:
-        """Return what the disk has when the power is back."""
+        """Return the disk contents after a power failure."""
         found = {}
         for name, data in self.files.items():
             old = self._synced.get(name, b'')
@@ -104,6 +104,6 @@ class FragileFolder:
             for at in range(0, size, SECTOR):
                 chosen = random.choice([old, data])[at : at + SECTOR]
                 parts.append(chosen.ljust(min(SECTOR, size - at), b'\0')[: size - at])
-            # A sector that no write has touched is as it was.
+            # A sector without pending writes is unchanged.
             found[name] = b''.join(parts) if old != data else data
         return found

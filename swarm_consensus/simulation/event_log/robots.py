@@ -1,8 +1,8 @@
 """
 The event logs of simulated robots, with their files in memory.
 
-They do what `event_log/worker.py` does in a thread: here each answers at once, and what it has to
-say leaves when its disk has worked for a moment.
+They replace the thread of `event_log/worker.py`: each log responds immediately, and its messages
+are sent after a short disk delay.
 """
 
 from __future__ import annotations
@@ -28,14 +28,14 @@ from swarm_consensus.simulation.world import World
 from swarm_consensus.storage.memory import SimulatedCrash
 
 DISK_NS = 2 * MILLISECOND
-# So that all times are after 1970.
+# Offset that keeps all timestamps after 1970.
 EPOCH_NS = 1_000_000 * SECOND
 # More records than a robot writes in one boot.
 BOOT_RECORDS = 1_000_000
 
 
 class MemoryShelf:
-    """The files of the streams of one robot."""
+    """The in-memory stream files of one robot."""
 
     def __init__(self, robot: str) -> None:
         self._robot = robot
@@ -49,7 +49,7 @@ class MemoryShelf:
         return self.folders.get(key)
 
     def copies(self) -> list[Key]:
-        """Return the streams of other robots that have files."""
+        """Return the keys of the stored copies of other robots' streams."""
         return [key for key in self.folders if key.writer != self._robot]
 
     def remove(self, key: Key) -> None:
@@ -57,18 +57,19 @@ class MemoryShelf:
         del self.folders[key]
 
     def set_aside(self, key: Key) -> str:
-        """Have a stream begin anew."""
+        """Move a stream's files aside so that it restarts empty."""
         self.aside.append(self.folders.pop(key))
         return 'aside'
 
     def close(self) -> None:
-        """Nobody else wants the files."""
+        """Do nothing: the files are not shared."""
 
     def crash(self, random: Random | None) -> None:
         """
-        Have the files as the next boot finds them.
+        Reset the files to their state at the next boot.
 
-        :param random: decides what the disk has after a power failure; None: only the program died.
+        :param random: decides which data survives a power failure; None simulates only a process
+            crash.
         """
         for key, folder in self.folders.items():
             files = folder.files if random is None else folder.after_power_failure(random)
@@ -82,7 +83,7 @@ class RobotLog:
         self.book = book
         self.copies = copies
         self.planned_ns = -1
-        # Who waits for copies: stream, offset behind the records, how many copies, what is called.
+        # Appends waiting for replication: stream, end offset, required copies, callback.
         self.waiting: list[tuple[str, int, int, Callable[[], None]]] = []
 
 
@@ -90,11 +91,11 @@ class RobotLogs(Observer):
     """
     The event logs of all robots of a world.
 
-    :param seed: of the world.
-    :param configs: of its robots; their `copies` must be true.
-    :param copies: how many robots are to hold each stream, by its name.
-    :param random: decides what power failures leave; None: there are none.
-    :param cut: makes what cuts batches for a robot.
+    :param seed: seed of the world.
+    :param configs: robot configurations, each with `copies` enabled.
+    :param copies: number of copies of each stream, by stream name.
+    :param random: decides which data survives power failures; None disables them.
+    :param cut: factory for the object that batches a robot's outgoing records.
     """
 
     def __init__(
@@ -120,7 +121,7 @@ class RobotLogs(Observer):
     # -- from the world ---------------------------------------------------------------------------
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
-        """Open the event log of a boot."""
+        """Open the robot's event log at boot."""
         shelf = self.shelves.setdefault(robot, MemoryShelf(robot))
         book = StreamBook(shelf, robot, self._settings, {}, self.warnings.append)
         boots = self.world.boots(robot)
@@ -136,7 +137,7 @@ class RobotLogs(Observer):
         self.logs[robot] = RobotLog(book, copies)
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
-        """Lose all that is not on the disk."""
+        """Discard all data that is not on disk."""
         self._lose(robot)
 
     def _lose(self, robot: str) -> None:
@@ -145,7 +146,7 @@ class RobotLogs(Observer):
             self.shelves[robot].crash(random if random and random.random() < 0.5 else None)
 
     def hear(self, now_ns: int, robot: str, output: Output) -> None:
-        """Take what the runtime of a robot tells."""
+        """Handle an output of a robot's runtime."""
         log = self.logs.get(robot)
         if log is None:
             return
@@ -157,7 +158,7 @@ class RobotLogs(Observer):
             sender, message = output.sender, output.message
             self._do(robot, lambda: copies.receive(sender, message, now_ns))
 
-    # -- the log of one robot ---------------------------------------------------------------------
+    # -- the event log of one robot ----------------------------------------------------------------
 
     def _wall_ns(self) -> int:
         return EPOCH_NS + self.world.now_ns
@@ -165,7 +166,7 @@ class RobotLogs(Observer):
     def append(
         self, robot: str, stream: str, append: Append, copies: int, done: Callable[[Appended], None]
     ) -> None:
-        """Write records, and call back when so many robots have them; not if that fails."""
+        """Append records and call `done` once `copies` robots have them, but not on failure."""
         log = self.logs.get(robot)
         if log is None or not log.copies.is_open(stream):
             return
@@ -185,7 +186,7 @@ class RobotLogs(Observer):
         self._do(robot, write)
 
     def _do(self, robot: str, action: Callable[[], None]) -> None:
-        """Do something, and all that follows from it."""
+        """Run an action on a robot's event log and process its effects."""
         log, world = self.logs[robot], self.world
         try:
             action()

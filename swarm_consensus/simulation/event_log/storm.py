@@ -1,8 +1,7 @@
 """
-One seed, one run: robots write streams that several of them hold, while they crash at any step of a
-write, are cut off and have full disks. Then disks are lost, robots leave for good, and at last as
-many are gone as may be. What was acknowledged is there: none of it lost, doubled, reordered or
-skipped.
+One seeded run: robots write replicated streams under crashes at any step of a write, partitions and
+full disks. Then disks are lost, robots leave permanently, and finally the maximum tolerated number
+go down. No acknowledged record may be lost, duplicated, reordered or skipped.
 """
 
 from __future__ import annotations
@@ -44,7 +43,7 @@ SETTINGS = StreamSettings(bytes_max=4_000_000)
 
 @value
 class Report:
-    """What a run came to."""
+    """The result of a run."""
 
     robots: int
     copies: int
@@ -55,9 +54,9 @@ class Report:
 
 class Producer:
     """
-    A program that writes numbered records at one robot, and repeats what was not acknowledged.
+    A client that writes numbered records at one robot and retries until acknowledged.
 
-    :ivar places: offset of each record that was acknowledged, by its number.
+    :ivar places: offset of each acknowledged record, by its number.
     """
 
     def __init__(self, robot: str, random: Random) -> None:
@@ -69,11 +68,11 @@ class Producer:
         self._append: Append | None = None
 
     def data_of(self, number: int) -> bytes:
-        """Return what it writes under a number."""
+        """Return the payload of a record number."""
         return f'{self.robot} {number} '.encode() * (1 + 97 * number % 60)
 
     def next(self) -> Append:
-        """Return what is to be written now: the same until it was acknowledged."""
+        """Return the pending append, which stays the same until it is acknowledged."""
         if self._append is None:
             numbers = range(self._next, self._next + self._random.choice((1, 1, 2, 7)))
             records = tuple([NewRecord(self.data_of(number), NOTES) for number in numbers])
@@ -81,7 +80,7 @@ class Producer:
         return self._append
 
     def done(self, append: Append, result: Appended) -> None:
-        """Take an acknowledgement."""
+        """Handle an acknowledgement."""
         if append is not self._append:
             return
         for place in range(len(append.records)):
@@ -139,7 +138,7 @@ class StreamStorm:
         """
         Run to the end.
 
-        :raises InvariantBroken: a rule does not hold.
+        :raises InvariantBroken: an invariant is violated.
         """
         random, world = self._random, self.world
         self._settle('at the beginning')
@@ -182,7 +181,7 @@ class StreamStorm:
         self._restart()
 
     def _trouble_disk(self, robot: str) -> None:
-        """Have the power fail at a step of a write, or the disk be full for a while."""
+        """Inject a power failure during a write, or a temporarily full disk."""
         random = self._random
         folders = list(self._logs.shelves[robot].folders.values())
         if not folders:
@@ -205,7 +204,7 @@ class StreamStorm:
                 self.world.start(robot)
 
     def _lose_disks(self) -> None:
-        """Empty the folders of as many robots as may be gone at once."""
+        """Wipe the directories of as many robots as may fail concurrently."""
         for robot in self._random.sample(self._members, self._copies - 1):
             self.world.crash(robot)
             self._logs.shelves[robot].folders.clear()
@@ -214,7 +213,7 @@ class StreamStorm:
         self._restart()
 
     def _remove(self, robot: str) -> None:
-        """Have a robot be gone for good, and the others choose who holds what it held."""
+        """Remove a robot permanently, so that the others take over its copies."""
         self._members.remove(robot)
         self._producers = [each for each in self._producers if each.robot != robot] + [
             each for each in self._producers if each.robot == robot
@@ -233,10 +232,10 @@ class StreamStorm:
         runtime = self.world.runtime(robot)
         return set() if runtime is None else set(Probe(runtime).membership.robots)
 
-    # -- what has to hold -------------------------------------------------------------------------
+    # -- invariants --------------------------------------------------------------------------------
 
     def _settle(self, when: str) -> None:
-        """Let all that is under way be done."""
+        """Wait for replication to finish, then check the records."""
         world = self.world
         world.run(world.now_ns + SECOND)
         self._writes = False
@@ -260,7 +259,7 @@ class StreamStorm:
             world.run(world.now_ns + BEAT_NS)
 
     def _missing(self) -> str:
-        """Return what the robots that are to hold a stream lack of it; '': nothing."""
+        """Return a description of incomplete replication, or '' if it is complete."""
         for producer in self._producers:
             robot = producer.robot
             there = [each for each in self._members if self.world.up(each)]
@@ -281,7 +280,7 @@ class StreamStorm:
         return 0 if stream is None else stream.end
 
     def _check(self) -> None:
-        """Hold all that robots have against what was acknowledged."""
+        """Check the robots' streams against the acknowledged records."""
         for producer in self._producers:
             found: dict[int, int] = {}
             for robot in self.world.robots:
@@ -293,10 +292,11 @@ class StreamStorm:
                     raise InvariantBroken('streams', f'{text}, and is at {found.get(number)}')
 
     def _read(self, robot: str, producer: Producer) -> dict[int, int]:
-        """Return the offsets of all records of a producer that a robot has, by their numbers."""
+        """Return the offsets of a producer's records on a robot, by record number."""
         stream = self._stream(robot, producer.robot)
         found: dict[int, int] = {}
-        # An empty stream may skip offsets. The numbers show whether its first records are there.
+        # An empty stream may skip offsets, so use the record numbers to detect missing first
+        # records.
         offset, last = 0 if stream is None else stream.start, 0
         where = f'{robot} has the stream of {producer.robot}'
         while stream is not None and offset < stream.end:
@@ -320,7 +320,7 @@ def run_seed(seed: int, tell: Callable[[Report], object] = lambda report: None) 
     """
     Run a seed.
 
-    :raises InvariantBroken: a rule does not hold.
+    :raises InvariantBroken: an invariant is violated.
     """
     try:
         report = StreamStorm(seed).run()

@@ -1,1 +1,1 @@
-"""Many robots that spread evidence over a radio graph, round by round; one seed is one run."""
+"""Seeded, round-based simulation of robots that spread evidence over a radio graph."""

@@ -1,4 +1,4 @@
-"""Robots on a radio graph that average; their ticks are the rounds of the radio."""
+"""Averaging robots on a radio graph; one tick is one radio round."""
 
 from __future__ import annotations
 
@@ -24,10 +24,10 @@ TOPIC = 'sign'
 @dataclass(slots=True)
 class Weight:
     """
-    What was sent, by the real codec, without the headers of frames.
+    Bytes sent, measured with the real codec and excluding frame headers.
 
     :ivar shares: bytes of the shares of all robots.
-    :ivar hellos: bytes of their hellos.
+    :ivar hellos: bytes of the hellos of all robots.
     """
 
     shares: int = 0
@@ -37,12 +37,12 @@ class Weight:
 
 class Averages:
     """
-    Robots r0000, r0001, ...; each has a relay, for its hellos, and an average.
+    Robots r0000, r0001, ..., each with an average and a relay for its hellos.
 
-    :param width: components of the inputs.
-    :param weigh: count the bytes of everything that is sent.
-    :ivar inputs: what each robot has put in, or None.
-    :ivar up: which robots run.
+    :param width: number of components of an input.
+    :param weigh: whether to count the bytes sent.
+    :ivar inputs: input of each robot, or None.
+    :ivar up: whether each robot is running.
     """
 
     def __init__(
@@ -98,24 +98,24 @@ class Averages:
         return relay, average
 
     def reboot(self, robot: int) -> None:
-        """Let a robot forget everything but its count of boots, and run."""
+        """Restart a robot, keeping only its boot count."""
         self.boots[robot] += 1
         self.relays[robot], self.averages[robot] = self._boot(robot)
         self.inputs[robot] = None
         self.up[robot] = True
 
     def stop(self, robot: int) -> None:
-        """Let a robot be gone."""
+        """Stop a robot."""
         self.up[robot] = False
         self.inputs[robot] = None
 
     def put(self, robot: int, vector: NDArray[np.float64] | None, age_us: int = 0) -> None:
-        """Let a robot put something in, in the place of what it had put in before."""
+        """Replace a robot's input."""
         self.inputs[robot] = vector
         self.averages[robot].put(vector, age_us)
 
     def step(self) -> None:
-        """Let a round pass."""
+        """Run one round."""
         for receiver, sender, message in self.radio.next_round():
             if not self.up[receiver]:
                 continue
@@ -144,7 +144,7 @@ class Averages:
                 self.radio.send(robot, send.message, to)
 
     def weight(self) -> Weight:
-        """Return what was sent so far, where it is weighed."""
+        """Return the bytes sent so far, if `weigh` is set."""
         return replace(self._weight)
 
     def truth(self, robots: set[int]) -> NDArray[np.float64]:
@@ -158,7 +158,7 @@ class Averages:
         return total
 
     def error(self, robots: set[int]) -> float:
-        """Return the largest difference between the truth of robots and what they take for it."""
+        """Return the largest error in the given robots' estimates of their true sums."""
         truth = self.truth(robots)
         worst = 0.0
         for robot in robots:

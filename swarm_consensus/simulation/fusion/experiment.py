@@ -1,10 +1,9 @@
 """
-How soon, and for how many bytes, all robots have what a centre makes of the same evidence.
+Benchmark of the time and bytes that robots need to match centralized fusion.
 
-Robots on a graph believe something weak each, so that together they are neither sure nor undecided,
-and it counts how many rounds pass until no robot's probability of any label is further than 0.001
-from that of the centre. The protocols are the real ones, their messages are weighed by the real
-codec, and everything is drawn from one seed.
+Each robot on a graph has weak evidence, so the combined belief is neither certain nor undecided.
+The benchmark counts rounds until every robot's probability for every label is within 0.001 of the
+centralized result. It uses the real protocols and codec, and one seed determines the run.
 """
 
 from __future__ import annotations
@@ -32,11 +31,11 @@ from swarm_consensus.simulation.fusion.relays import Relays
 LABELS = 3
 RULE = 'log_linear'
 NEAR = 0.001
-# Natural-log likelihood by which all robots together differ between labels, about.
+# Approximate natural-log likelihood difference between labels, summed over all robots.
 EVIDENCE = 1.5
-# Under a moving partition: rounds for which the swarm is in two, and then whole again.
+# Rounds for which a moving partition splits the swarm, and rounds for which it is healed.
 CUT_ROUNDS, WHOLE_ROUNDS = 8, 8
-# Of consensus_node: seconds of a tick, and ticks between two rounds or hellos.
+# As in consensus_node: tick length in seconds, and ticks between rounds or hellos.
 TICK_S = 0.02
 ROUND_TICKS = 10
 ROUND_S = ROUND_TICKS * TICK_S
@@ -45,15 +44,15 @@ ROUND_S = ROUND_TICKS * TICK_S
 @value
 class Case:
     """
-    What is run.
+    Parameters of one experiment.
 
     :param graph: a key of GRAPHS.
-    :param loss: share of the messages that each in range does not get.
-    :param moving: whether the swarm is cut in two, half of the time, each time elsewhere.
-    :param rounds_max: after how many it is given up.
-    :param real_max: averaging: after how many rounds of the protocol itself the same sums are done
-        in numpy (flows.py), from where they can be, a thousandth of what theory lets expect at a
+    :param loss: fraction of messages lost, per receiver.
+    :param moving: whether the swarm is partitioned half of the time, at a different place each
         time.
+    :param rounds_max: maximum number of rounds.
+    :param real_max: for averaging, rounds of the real protocol before numpy (flows.py) continues
+        the same sums, checking after every thousandth of the theoretical round count.
     """
 
     graph: str
@@ -68,12 +67,12 @@ class Case:
 @value
 class Found:
     """
-    What came out.
+    The result of one experiment.
 
-    :param rounds: until all were near; None: not within those allowed.
-    :param theory: rounds to expect without loss: averaging, by the spectrum of the graph; exact,
-        the most hops between two robots.
-    :param bytes_s: bytes that a robot sends in a second.
+    :param rounds: rounds until all robots converged; None if the limit was reached.
+    :param theory: expected rounds without loss: from the graph's spectrum for averaging, and its
+        diameter for exact mode.
+    :param bytes_s: bytes sent per robot per second.
     """
 
     rounds: int | None
@@ -82,7 +81,7 @@ class Found:
 
 
 class MovingCut:
-    """A graph that is cut in two, half of the time, each time elsewhere."""
+    """A graph that is partitioned half of the time, at a different place each time."""
 
     def __init__(self, graph: Graph, random: Random) -> None:
         self._graph = graph
@@ -90,14 +89,14 @@ class MovingCut:
         self._place = 0
 
     def before(self, step: int) -> int:
-        """Return before which robot a round, to be asked for each, is cut; 0: it is not."""
+        """Return the first robot after the cut, or 0 if there is no cut; call once per round."""
         into = step % (CUT_ROUNDS + WHOLE_ROUNDS)
         if into == 0:
             self._place = self._random.randrange(1, len(self._graph))
         return self._place if into < CUT_ROUNDS else 0
 
     def at(self, step: int) -> Graph:
-        """Return who hears whom in a round; to be asked for each."""
+        """Return the connectivity graph of a round; call once per round."""
         place = self.before(step)
         if not place:
             return self._graph
@@ -105,22 +104,22 @@ class MovingCut:
 
 
 def evidence(robots: int, random: Random) -> list[Floats]:
-    """Return what each robot believes."""
+    """Return random evidence for each robot."""
     scale = EVIDENCE / math.sqrt(robots)
     return [bounded([random.gauss(0.0, scale) for _ in range(LABELS)]) for _ in range(robots)]
 
 
 def central(rows: list[Floats]) -> Floats:
-    """Return what a centre makes of it."""
+    """Return the result of centralized fusion."""
     return fuse(RULE, np.array(rows), np.ones(len(rows)))
 
 
 # -- averaging ------------------------------------------------------------------------------------
 
-# Hellos are rarer here than the rounds, which changes nothing but the time that a run takes.
+# Hellos are sent less often than every round here, which only affects the run time.
 HELLO_ROUNDS, SILENT_ROUNDS = 10, 60
 SETTLE_ROUNDS = 45
-# Partners that a robot serves in a round.
+# Number of partners that a robot serves per round.
 SERVED = 8
 
 
@@ -167,7 +166,7 @@ def average(case: Case) -> Found:
 def _flow(
     case: Case, swarm: Averages, moving: MovingCut, step: int, theory: float, truth: Floats
 ) -> int | None:
-    """Go on from a step in numpy; returns the rounds until all are near, or None."""
+    """Continue in numpy from a step; return the rounds until convergence, or None."""
     flows = Flows(swarm, SERVED)
     random = np.random.default_rng(case.seed)
     everything = np.ones(len(flows.targets), dtype=np.bool_)
@@ -188,9 +187,9 @@ def _flow(
 
 def near(everybody: Iterable[Floats | None], truth: Floats) -> bool:
     """
-    Return whether every robot is near the truth.
+    Return whether every robot's estimate is within NEAR of the truth.
 
-    :param everybody: the sums as they seem to each robot.
+    :param everybody: each robot's estimate of the sums.
     """
     for sums in everybody:
         found = None if sums is None else pooled(RULE, sums[:-1], LABELS)
@@ -201,11 +200,11 @@ def near(everybody: Iterable[Floats | None], truth: Floats) -> bool:
 
 def expected_rounds(graph: Graph) -> float:
     """
-    Return how many rounds the second eigenvalue of the averaging matrix lets expect without loss.
+    Return the expected loss-free rounds, from the averaging matrix's second eigenvalue.
 
-    A robot keeps one part of d + 1 and gives the others to its d partners; what is wrong shrinks by
-    that eigenvalue in each round, and has to shrink from 1 to NEAR / robots, as the sum of what all
-    believe is wrong by as many times more as there are robots.
+    A robot keeps one of d + 1 parts and sends the others to its d partners. The error shrinks by
+    that eigenvalue each round and must fall from 1 to NEAR / robots, because the error of the sum
+    grows with the number of robots.
     """
     robots = len(graph)
     links: Graph = [set() for _ in graph]
@@ -229,13 +228,13 @@ def expected_rounds(graph: Graph) -> float:
 
 # -- exact ----------------------------------------------------------------------------------------
 
-# Each robot says something new once in so many seconds, while bytes are counted.
+# While bytes are counted, each robot publishes new evidence at this interval.
 RENEW_S = 1.0
 COUNTED_S = 3.0
 
 
 def relay(case: Case) -> Found:
-    """Run the exact mode; a round is a tick, in which a message gets one hop further."""
+    """Run the exact mode; a round is one tick, in which a message travels one hop."""
     random = Random(case.seed)
     graph = GRAPHS[case.graph](case.robots, random)
     swarm = Relays(graph, case.seed, RadioFaults(loss=case.loss), hello_ticks=ROUND_TICKS)
@@ -254,7 +253,7 @@ def relay(case: Case) -> Found:
         step += 1
         if swarm.agree():
             rounds = step
-    # Who holds the same items fuses them to the same numbers, bit by bit.
+    # Robots that hold the same items fuse them to bit-identical results.
     before = sum(swarm.bytes)
     ticks = round(COUNTED_S / TICK_S)
     period = round(RENEW_S / TICK_S)
@@ -270,7 +269,7 @@ def relay(case: Case) -> Found:
 
 
 def eccentricity(graph: Graph) -> int:
-    """Return the most hops between two robots."""
+    """Return the maximum hop count between two robots."""
     most = 0
     for start in range(len(graph)):
         reached, edge, hops = {start}, {start}, 0

@@ -1,11 +1,11 @@
 """
-What `Averages` would do from some round on, for as many rounds as asked: the same sums, in numpy.
+A fast numpy continuation of `Averages` that computes the same sums.
 
-On a long graph an average takes hundreds of thousands of rounds, of which the real protocol does
-some twenty a second with a thousand robots. Where its links stand and all know the same root, what
-it does in a round is a few sums of integers, and these are done here for all robots at once. It
-takes over the mass and the flows of a running swarm to the last bit, and the tests hold that it
-goes on as that swarm does, for as long as no robot comes or goes.
+On a long graph, averaging takes hundreds of thousands of rounds, and the real protocol runs about
+twenty per second with a thousand robots. Once the links are stable and all robots know the same
+root, a round is a few integer sums, which this module computes for all robots together. It copies
+the exact mass and flows of a running swarm; tests check that it matches that swarm as long as no
+robot joins or leaves.
 """
 
 from __future__ import annotations
@@ -22,15 +22,15 @@ from swarm_consensus.simulation.fusion.averages import Averages
 
 class Flows:
     """
-    The averages of a swarm, from where they are.
+    The vectorized averaging state of a swarm.
 
-    :param swarm: it stays as it is.
-    :param shares_max: partners that its robots serve in a round.
-    :raises ValueError: its links do not all stand: not all robots know the same root, a link is
-        not open at both ends, or a robot has no partners, or so many that it serves them in turn.
-    :ivar mass: what each robot holds; shape (robots, components).
-    :ivar sources: of each flow, who gives; shape (flows,).
-    :ivar targets: who takes; ascending.
+    :param swarm: the swarm to copy; it is not modified.
+    :param shares_max: number of partners that a robot serves per round.
+    :raises ValueError: the links are not stable: robots know different roots, a link is not open at
+        both ends, or a robot has no partners or too many to serve in one round.
+    :ivar mass: mass of each robot; shape (robots, components).
+    :ivar sources: sender of each flow; shape (flows,).
+    :ivar targets: receiver of each flow, in ascending order.
     """
 
     def __init__(self, swarm: Averages, shares_max: int) -> None:
@@ -52,9 +52,9 @@ class Flows:
         self.mass: Mass = np.array([average.mass for average in averages])
         self._out = np.array([link.out for link in _open(given)])
         self._got = np.array([link.got for link in _open(taken)])
-        # Flows of one target stand together; each robot has some.
+        # The flows of one target are contiguous, and every robot has at least one.
         self._firsts = np.flatnonzero(np.diff(self.targets, prepend=-1))
-        # Where all robots have as many partners: numpy divides much faster by one number.
+        # Use a scalar if all robots have the same degree: numpy divides by it much faster.
         parts = degrees + 1
         alike = bool((parts == parts[0]).all())
         self._parts: NDArray[np.int64] | int = int(parts[0]) if alike else parts[:, np.newaxis]
@@ -67,10 +67,10 @@ class Flows:
 
     def step(self, arrive: NDArray[np.bool_]) -> None:
         """
-        Let a round pass.
+        Run one round.
 
-        :param arrive: of which flows the messages of this round come to their targets, in the next
-            round; shape (flows,).
+        :param arrive: mask of the flows whose messages from this round arrive in the next; shape
+            (flows,).
         """
         told = np.where(self._arrive, self._out, self._got)
         self.mass += np.add.reduceat(told - self._got, self._firsts)

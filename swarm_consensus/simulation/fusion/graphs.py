@@ -1,5 +1,5 @@
 """
-Who hears whom: graphs of robots 0..n-1, as the set of the neighbours of each.
+Connectivity graphs of robots 0..n-1, stored as a set of neighbours per robot.
 
 All are undirected and connected.
 """
@@ -14,7 +14,7 @@ Graph = list[set[int]]
 
 
 def ring(robots: int, random: Random) -> Graph:
-    """Return a ring; of two robots, a line."""
+    """Return a ring, or a line for two robots."""
     graph: Graph = [set() for _ in range(robots)]
     for each in range(robots):
         _join(graph, each, (each + 1) % robots)
@@ -22,7 +22,7 @@ def ring(robots: int, random: Random) -> Graph:
 
 
 def grid(robots: int, random: Random) -> Graph:
-    """Return a grid that is as square as it can be, its last row filled as far as there are any."""
+    """Return a near-square grid; its last row may be incomplete."""
     width = math.ceil(math.sqrt(robots))
     graph: Graph = [set() for _ in range(robots)]
     for each in range(robots):
@@ -35,11 +35,11 @@ def grid(robots: int, random: Random) -> Graph:
 
 def geometric(robots: int, random: Random) -> Graph:
     """
-    Return robots at random in a square, of whom those within radio range hear each other.
+    Return a random geometric graph: robots in a square, linked when in radio range.
 
-    The range is 1.5 times that from which on such a graph is connected for a large number of robots
-    (Gupta and Kumar, 1998), so that each hears ten or fifteen others; places are drawn again until
-    it is. Robots are numbered from left to right, so that neighbouring numbers are near each other.
+    The range is 1.5 times the asymptotic connectivity threshold (Gupta and Kumar, 1998), which
+    gives each robot ten to fifteen neighbours. Positions are resampled until the graph is
+    connected. Robots are numbered from left to right, so consecutive numbers are close together.
     """
     reach = 1.5 * math.sqrt(math.log(max(robots, 2)) / (math.pi * robots))
     while True:
@@ -56,7 +56,7 @@ def geometric(robots: int, random: Random) -> Graph:
 
 
 def full(robots: int, random: Random) -> Graph:
-    """Return the graph in which all hear each other."""
+    """Return the complete graph."""
     everybody = set(range(robots))
     return [everybody - {each} for each in range(robots)]
 
@@ -93,7 +93,7 @@ def cut(graph: Graph, side: Sequence[bool]) -> Graph:
 
 
 def parts(graph: Graph) -> list[set[int]]:
-    """Return the connected parts of a graph."""
+    """Return the connected components of a graph."""
     left = set(range(len(graph)))
     found: list[set[int]] = []
     while left:

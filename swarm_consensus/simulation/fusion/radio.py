@@ -1,4 +1,4 @@
-"""A radio on which everybody in range hears what is sent: with loss, repetition and delay."""
+"""A broadcast radio with loss, duplication and delay."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ MessageT = TypeVar('MessageT')
 @value
 class RadioFaults:
     """
-    What goes wrong on the way, independently for each that hears.
+    Radio faults, applied independently for each receiver.
 
-    :param loss: share of what is lost.
-    :param repeated: share of what comes twice.
-    :param delay_max: most rounds that something is under way, one at least; it is drawn each time,
-        so with more than 1 messages overtake each other.
+    :param loss: fraction of messages lost.
+    :param repeated: fraction of messages duplicated.
+    :param delay_max: maximum delay in rounds, at least 1; delays are random, so values above 1
+        reorder messages.
     """
 
     loss: float = 0.0
@@ -33,8 +33,8 @@ class Radio(Generic[MessageT]):
     """
     The radio of robots 0..n-1.
 
-    :ivar graph: who hears whom now; what is under way arrives all the same.
-    :ivar sent: messages of each robot.
+    :ivar graph: current connectivity; changes do not affect messages in flight.
+    :ivar sent: number of messages sent by each robot.
     """
 
     def __init__(self, graph: Graph, faults: RadioFaults, random: Random) -> None:
@@ -47,9 +47,9 @@ class Radio(Generic[MessageT]):
 
     def send(self, sender: int, message: MessageT, to: Collection[int] = ()) -> None:
         """
-        Send something.
+        Send a message to the robots in range.
 
-        :param to: those in range that it is for; (): all.
+        :param to: intended receivers; () means all robots in range.
         """
         self.sent[sender] += 1
         faults, random = self._faults, self._random
@@ -63,7 +63,7 @@ class Radio(Generic[MessageT]):
                 self._under_way[self._round + delay].append((receiver, sender, message))
 
     def next_round(self) -> list[tuple[int, int, MessageT]]:
-        """Begin the next round; returns (receiver, sender, message) of what arrives in it."""
+        """Start the next round and return its arrivals as (receiver, sender, message)."""
         self._round += 1
         arriving = self._under_way.pop(self._round, [])
         if self._faults.delay_max > 1:
@@ -71,10 +71,10 @@ class Radio(Generic[MessageT]):
         return arriving
 
     def arriving(self) -> list[tuple[int, int, MessageT]]:
-        """Return what will arrive in the next round, as far as it is under way now."""
+        """Return the in-flight messages due in the next round."""
         return list(self._under_way.get(self._round + 1, ()))
 
     @property
     def quiet(self) -> bool:
-        """Return whether nothing is under way."""
+        """Return whether no message is in flight."""
         return not any(self._under_way.values())

@@ -1,4 +1,4 @@
-"""Robots on a radio graph that relay items; their ticks are the rounds of the radio."""
+"""Relaying robots on a radio graph; one tick is one radio round."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ TOPIC = 'sign'
 
 class Relays:
     """
-    Robots r0000, r0001, ...
+    Robots r0000, r0001, ..., each with a relay.
 
-    :ivar bytes: that each robot has sent, by the real codec, without headers of frames.
+    :ivar bytes: bytes sent by each robot, measured with the real codec and excluding frame headers.
     """
 
     def __init__(self, graph: Graph, seed: int, faults: RadioFaults, *, hello_ticks: int) -> None:
@@ -38,12 +38,12 @@ class Relays:
         ]
 
     def say(self, robot: int, body: bytes) -> None:
-        """Let a robot say something new."""
+        """Publish a new item from a robot."""
         self._sequence += 1
         self.relays[robot].put(Item(self.names[robot], 1, self._sequence, TOPIC, body))
 
     def step(self) -> None:
-        """Let a round pass."""
+        """Run one round."""
         for receiver, sender, message in self.radio.next_round():
             self.relays[receiver].receive(self.names[sender], message)
         for robot, relay in enumerate(self.relays):
@@ -55,7 +55,7 @@ class Relays:
                 self.radio.send(robot, send.message)
 
     def agree(self) -> bool:
-        """Return whether all hold the newest item of every robot."""
+        """Return whether all robots hold the newest item of every robot."""
         first = self.relays[0]
         digest = first.digest(TOPIC)
         if any(relay.digest(TOPIC) != digest for relay in self.relays):

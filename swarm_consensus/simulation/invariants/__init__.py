@@ -1,9 +1,9 @@
 """
-What must hold at every moment, whatever fails: one file a rule.
+Invariants that must always hold under any fault, one per file.
 
-`simulation/invariant_checker.py` calls the rules at every event; they raise InvariantBroken. They
-look at the robots from outside, at what has left them, at their disks, and at the few numbers of
-`simulation/probe.py`. No fault makes a rule weaker; a fault that no Raft could stand is not drawn.
+`simulation/invariant_checker.py` calls the rules on every event; they raise InvariantBroken. They
+observe robots from outside: sent messages, disks, and a few values from `simulation/probe.py`.
+Rules are never relaxed for a fault; faults that Raft cannot tolerate are not injected.
 """
 
 from swarm_consensus.simulation.invariants.agreed_outcomes import AgreedOutcomes

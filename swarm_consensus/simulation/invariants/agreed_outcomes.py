@@ -1,7 +1,7 @@
 """
-Every epoch of a subject has one outcome, the same at every robot, and it stays what it was.
+Every epoch of a subject has one outcome, which is the same on every robot and never changes.
 
-What a robot has settled it never forgets, whatever happens to it but the loss of its disk.
+A robot never forgets a settled outcome unless it loses its disk.
 """
 
 from __future__ import annotations
@@ -13,33 +13,33 @@ from swarm_consensus.simulation.probe import Probe
 
 class AgreedOutcomes(Invariant):
     """
-    The outcomes that robots have come to.
+    Invariant that compares the outcomes reached by the robots.
 
-    :ivar epochs: how many epochs of all subjects have ended anywhere.
+    :ivar epochs: number of epochs, over all subjects, that have ended on any robot.
     """
 
     name = 'agreed outcomes'
 
     def __init__(self, facts: Facts) -> None:
         super().__init__(facts)
-        # By subject and epoch: the hash of the outcome, and who came to it first.
+        # By subject and epoch: the hash of the outcome, and the first robot to reach it.
         self._outcomes: dict[tuple[str, int], tuple[bytes, str]] = {}
-        # How far each robot has come, by subject; the news of its last step apart, since the power
-        # may have failed before they were on its disk.
+        # Settled epoch of each robot, by subject. Results of the last step are kept separately,
+        # since power may fail before they are persisted.
         self._settled: dict[str, dict[str, int]] = {}
         self._news: dict[str, dict[str, int]] = {}
 
     @property
     def epochs(self) -> int:
-        """Return how many epochs have ended anywhere."""
+        """Return the number of epochs that have ended on any robot."""
         return len(self._outcomes)
 
     def newest(self, subject: str) -> int:
-        """Return the newest epoch of a subject that has ended anywhere; 0: none."""
+        """Return a subject's newest epoch that has ended on any robot, or 0."""
         return max((epoch for name, epoch in self._outcomes if name == subject), default=0)
 
     def booted(self, robot: RobotFacts) -> None:
-        """Hold that nothing is forgotten over a reboot."""
+        """Check that no settled epoch is lost in a reboot."""
         assert robot.probe is not None
         before = self._settled.setdefault(robot.name, {})
         self._news[robot.name] = {}
@@ -55,9 +55,9 @@ class AgreedOutcomes(Invariant):
         before.update(now)
 
     def look(self, robot: str, probe: Probe) -> None:
-        """Look at what a robot has settled in a step."""
+        """Check the epochs that a robot settled in a step."""
         if probe.agreed_held:
-            # What it came to last is not on its disk, and nobody was told.
+            # The latest outcome is neither persisted nor reported yet.
             return
         known, news = self._settled[robot], self._news[robot]
         known.update(news)

@@ -1,7 +1,7 @@
 """
-No robot ever contradicts itself in an agreement, whenever it was rebooted.
+A robot never contradicts itself in an agreement, even across reboots.
 
-A robot that has lost its disk counts as one of the faulty ones in what was under way then.
+A robot that lost its disk counts as faulty in the agreements in progress at that time.
 """
 
 from __future__ import annotations
@@ -13,23 +13,23 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class AgreedWords(Invariant):
-    """Everything that robots have said in agreements."""
+    """Invariant that records all agreement messages of each robot."""
 
     name = 'agreed words'
 
     def __init__(self, facts: Facts) -> None:
         super().__init__(facts)
-        # By robot, then by subject and epoch: what was said in each slot.
+        # The content of each slot, by robot and then by subject and epoch.
         self._said: dict[str, dict[tuple[str, int], dict[Slot, object]]] = {}
 
     def booted(self, robot: RobotFacts) -> None:
-        """Forget what a robot said that has lost its disk."""
+        """Discard the recorded messages of a robot that has lost its disk."""
         assert robot.probe is not None
         if robot.probe.forgot_what_it_said:
             self._said.pop(robot.name, None)
 
     def said(self, robot: RobotFacts, message: object) -> None:
-        """Hold what a robot says against all that it has said."""
+        """Check a robot's message against all its earlier ones."""
         if isinstance(message, Statement):
             filled = dict(slots(message))
         elif isinstance(message, Piece):
@@ -46,7 +46,7 @@ class AgreedWords(Invariant):
                 )
 
     def _input(self, robot: RobotFacts, piece: Piece) -> dict[Slot, object]:
-        """Return what a piece says of the input of its sender; nothing where it is another's."""
+        """Return the input slot that a piece fills; empty if it relays another robot's input."""
         probe = robot.probe
         if probe is None or probe.place != piece.proposer:
             return {}

@@ -1,8 +1,8 @@
 """
-A leader commits by counting only entries of its own term; older ones come along (paper, 5.4.2).
+A leader commits only entries of its own term by counting; older ones follow (Raft paper, 5.4.2).
 
-An older entry that a majority holds can still be overwritten (figure 8), whether or not it is in
-this run.
+An older entry held by a majority can still be overwritten (figure 8), so this is a violation even
+if no overwrite happens in the run.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class CommitRule(Invariant):
-    """Term and commit index of each robot when it was last seen to lead."""
+    """Invariant that tracks the last term and commit index of each leader."""
 
     name = 'commit rule'
 
@@ -21,7 +21,7 @@ class CommitRule(Invariant):
         self._seen: dict[str, tuple[int, int]] = {}
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hold that the commit index of a leader moves to an entry of its term."""
+        """Check that a leader's commit index advances to an entry of its own term."""
         term, commit = self._seen.get(robot.name, (0, 0))
         self._seen[robot.name] = (robot.leading, robot.commit)
         if not robot.leading or robot.leading != term or robot.commit == commit:
@@ -34,5 +34,5 @@ class CommitRule(Invariant):
             )
 
     def crashed(self, robot: RobotFacts) -> None:
-        """Forget what a boot was seen to do."""
+        """Discard the state recorded for the crashed robot."""
         self._seen.pop(robot.name, None)

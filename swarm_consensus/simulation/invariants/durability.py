@@ -1,8 +1,8 @@
 """
-What is committed is on the disks of a quorum, and what a robot knows only grows.
+Committed entries are on the disks of a quorum; term and commit index never decrease.
 
-An entry that is applied somewhere before a quorum has it durably can still be lost, whether or
-not it is in this run; so this finds an acknowledgement that was given too early at once.
+An entry applied before a quorum has persisted it could still be lost, even if it survives this run.
+The check therefore detects premature acknowledgements immediately.
 """
 
 from __future__ import annotations
@@ -13,7 +13,9 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class Durability(Invariant):
-    """Disks at the moment of the first application, and term and commit index of each boot."""
+    """
+    Invariant that checks disks when an entry is first applied, and tracks term and commit index.
+    """
 
     name = 'durability'
 
@@ -22,11 +24,11 @@ class Durability(Invariant):
         self._seen: dict[str, tuple[int, int]] = {}
 
     def booted(self, robot: RobotFacts) -> None:
-        """Hold that a boot begins in no earlier term than the last one was seen in."""
+        """Record the term and commit index at boot."""
         self._seen[robot.name] = (robot.term, robot.commit)
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hold that term and commit index do not fall while a robot runs."""
+        """Check that term and commit index do not decrease while a robot runs."""
         term, commit = self._seen[robot.name]
         if robot.term < term or robot.commit < commit:
             self.broken(
@@ -36,11 +38,11 @@ class Durability(Invariant):
         self._seen[robot.name] = (robot.term, robot.commit)
 
     def applied(self, robot: RobotFacts, entry: Entry, first: bool) -> None:
-        """Hold that a quorum has the entry on disk when the first robot applies it."""
+        """Check that a quorum has the entry on disk when the first robot applies it."""
         if not first or robot.probe is None:
             return
         holders = {name for name, other in self.facts.robots.items() if other.holds(entry)}
-        # It was committed by the rules of one of the two.
+        # The entry was committed under either the current membership or the one at its index.
         membership = robot.probe.membership
         then = robot.probe.membership_at(entry.index)
         if not (_is_quorum(membership, holders) or _is_quorum(then, holders)):

@@ -1,4 +1,4 @@
-"""At most one leader can be elected in a term, and a robot votes once in it (Raft paper, 5.2)."""
+"""A term has at most one leader, and a robot votes at most once per term (Raft paper, 5.2)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class ElectionSafety(Invariant):
-    """Leaders by their term, and votes by robot and term."""
+    """Invariant that records the leader and the votes of each term."""
 
     name = 'election safety'
 
@@ -18,16 +18,16 @@ class ElectionSafety(Invariant):
         self._votes: dict[tuple[str, int], str] = {}
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hold that nobody else has led this term."""
+        """Check that no other robot has been leader in this term."""
         if robot.leading:
             other = self._leaders.setdefault(robot.leading, robot.name)
             if other != robot.name:
                 self.broken(f'{other} and {robot.name} both lead term {robot.leading}')
 
     def told(self, robot: RobotFacts, receiver: str, message: Message) -> None:
-        """Hold that a vote goes to one candidate, over all boots of the voter."""
+        """Check that a robot votes for only one candidate per term, across reboots."""
         if not isinstance(message, VoteReply) or message.voter != robot.name:
-            # Robots repeat to one that boots what it had said itself (runtime/past.py).
+            # Peers echo a booting robot's own earlier messages back to it (runtime/past.py).
             return
         if message.granted and not message.pre:
             other = self._votes.setdefault((robot.name, message.term), receiver)

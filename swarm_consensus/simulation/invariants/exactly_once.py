@@ -1,7 +1,7 @@
 """
-A request takes effect once, however often it was sent, and its answers say what it did.
+A request takes effect once, however often it is sent, and its responses report that effect.
 
-An answer that a request was refused holds for ever; one that its outcome is unknown says nothing.
+A refusal is final; a response with an unknown outcome guarantees nothing.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from swarm_consensus.simulation.register import Register
 
 
 class ExactlyOnce(Invariant):
-    """What the log says of each request against what its client was told."""
+    """Invariant that compares each request's effect in the log with the client's response."""
 
     name = 'exactly-once'
 
@@ -24,7 +24,7 @@ class ExactlyOnce(Invariant):
         self._never: set[str] = set()
 
     def applied(self, robot: RobotFacts, entry: Entry, first: bool) -> None:
-        """Hold that nothing takes effect of which it was said that it never will."""
+        """Check that no permanently refused request takes effect."""
         if not first:
             return
         command = self._oracle.commit(entry)
@@ -33,11 +33,12 @@ class ExactlyOnce(Invariant):
 
     def answered(self, request_id: str, done: bool, index: int, register: Register) -> None:
         """
-        Hold that an answer is true.
+        Check that a response matches the request's effect.
 
-        :param done: whether it says that the request changed its subject.
-        :param index: where in the log; only where it is done.
-        :param register: how the subject stands by the answer; a refusal may leave out its choice.
+        :param done: whether the response reports that the request changed its subject.
+        :param index: log index; only meaningful if `done` is set.
+        :param register: state of the subject according to the response; a refusal may omit the
+            choice.
         """
         effect = self._oracle.effects.get(request_id)
         told = (done, register)
@@ -48,7 +49,7 @@ class ExactlyOnce(Invariant):
             self.broken(f'{request_id} was answered with {told} at {index}, and did {effect}')
 
     def refused(self, request_id: str) -> None:
-        """Hold that a request that was refused at every try is not in the log, nor will be."""
+        """Check that a request refused on every attempt never enters the log."""
         self._never.add(request_id)
         effect = self._oracle.effects.get(request_id)
         if effect is not None:

@@ -1,4 +1,4 @@
-"""What an invariant is told, and what it may use."""
+"""Base class of the invariants, with their event hooks."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from swarm_consensus.simulation.facts import Facts, InvariantBroken, RobotFacts
 
 class Invariant:
     """
-    A rule that holds at every moment, whatever fails; this one asks nothing.
+    A rule that must always hold under any fault; the default hooks do nothing.
 
-    :param facts: what is known from outside. They are brought up to date after the rules were
-        told of an event, so a rule sees how it was before.
+    :param facts: the observed state. It is updated after the rules are notified of an event, so a
+        rule sees the previous state.
     """
 
     name = ''
@@ -22,27 +22,28 @@ class Invariant:
         self.facts = facts
 
     def broken(self, text: str) -> NoReturn:
-        """Say that the rule is broken."""
+        """Raise InvariantBroken for this rule."""
         raise InvariantBroken(self.name, text)
 
     def booted(self, robot: RobotFacts) -> None:
-        """Hear that a robot has booted; its facts are those after it."""
+        """Handle a robot's boot; its facts are already updated."""
 
     def crashed(self, robot: RobotFacts) -> None:
-        """Hear that a robot is down."""
+        """Handle a robot's crash."""
 
     def told(self, robot: RobotFacts, receiver: str, message: Message) -> None:
-        """Hear a message of an election leave a robot."""
+        """Handle an election message sent by a robot."""
 
     def wrote(self, robot: RobotFacts, persist: Persist) -> None:
-        """Hear that a write is durable."""
+        """Handle a write that has become durable."""
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hear how a robot stands after a step that changed that; its facts are those after it."""
+        """Handle a step that changed a robot's state; its facts are already updated."""
 
     def applied(self, robot: RobotFacts, entry: Entry, first: bool) -> None:
         """
-        Hear that a robot has applied an entry.
+        Handle a robot applying an entry.
 
-        :param first: it is the first robot to do so; then the entry is in `facts.committed`.
+        :param first: whether it is the first robot to do so; the entry is already in
+            `facts.committed`.
         """

@@ -8,12 +8,12 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class LeaderAppendOnly(Invariant):
-    """What a robot writes that led before and still does."""
+    """Invariant that checks the writes of a robot while it remains leader."""
 
     name = 'leader append-only'
 
     def wrote(self, robot: RobotFacts, persist: Persist) -> None:
-        """Hold that the write of a leader begins right behind its log."""
+        """Check that a leader's write starts directly after the end of its log."""
         if not robot.leading or not persist.entries or robot.probe is None:
             return
         role, term, _, _ = robot.probe.look()

@@ -7,18 +7,18 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class LeaderCompleteness(Invariant):
-    """The logs of those that lead a term later than that of the last commit."""
+    """Invariant that checks the logs of leaders in terms after the last commit."""
 
     name = 'leader completeness'
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hold that a leader has the last entry committed, and so all, by log matching."""
+        """Check that a leader has the last committed entry, and thus all, by log matching."""
         committed = self.facts.committed
         if not committed or robot.leading <= self.facts.committed_in:
             return
         entry = committed[-1]
         if robot.commit >= entry.index:
-            # What it has committed itself, state machine safety looks after.
+            # State machine safety covers entries that the robot has committed itself.
             return
         term = robot.term_at(entry.index)
         if term != entry.term:

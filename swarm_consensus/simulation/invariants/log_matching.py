@@ -1,8 +1,8 @@
 """
 If two logs have an entry with the same index and term, they are equal up to it (Raft paper, 5.3).
 
-It is enough to hold, of each entry that is ever written, that index and term fix its content and
-the term of the entry before it: the rest follows by induction.
+It suffices to check, for each written entry, that index and term determine its content and the term
+of the previous entry; the rest follows by induction.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class LogMatching(Invariant):
-    """Every entry ever written, with the term of the one before it."""
+    """Invariant that records every written entry with the term of its predecessor."""
 
     name = 'log matching'
 
@@ -22,7 +22,7 @@ class LogMatching(Invariant):
         self._known: dict[tuple[int, int], tuple[Entry, int]] = {}
 
     def wrote(self, robot: RobotFacts, persist: Persist) -> None:
-        """Hold that the entries are those that others have under the same index and term."""
+        """Check that the entries match those of other robots with the same index and term."""
         if not persist.entries:
             return
         index = persist.entries[0].index

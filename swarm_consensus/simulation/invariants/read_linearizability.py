@@ -1,9 +1,8 @@
 """
-A linearizable read sees all that was committed before it began; every read sees a true state.
+A linearizable read sees everything committed before it started; every read sees a valid state.
 
-This finds a stale read in the moment in which it is answered. Whether all answers together fit
-one order, which needs no look inside, the checker says at the end of the run
-(simulation/linearizability.py).
+This detects a stale read as soon as it is answered. At the end of the run, the black-box checker
+(simulation/linearizability.py) verifies that all responses fit one order.
 """
 
 from __future__ import annotations
@@ -19,7 +18,7 @@ from swarm_consensus.simulation.register import UNDECIDED, Register
 
 
 class ReadLinearizability(Invariant):
-    """What was committed when each read began."""
+    """Invariant that records the commit index at the start of each read."""
 
     name = 'read linearizability'
 
@@ -29,17 +28,17 @@ class ReadLinearizability(Invariant):
         self._begun: dict[int, int] = {}
 
     def begun(self, key: int) -> None:
-        """Hear that a linearizable read begins."""
+        """Record the start of a linearizable read."""
         self._begun[key] = len(self.facts.committed)
 
     def answered(
         self, key: int, subject: str, index: int, decisions: Sequence[Decision], history_from: int
     ) -> None:
         """
-        Hold that the answer is fresh where it must be, and shows the state at its index.
+        Check that the response is fresh if required, and shows the state at its index.
 
-        :param index: entries applied when it was answered.
-        :param history_from: where the log of decisions begins, for a read of it.
+        :param index: number of entries applied at the time of the response.
+        :param history_from: first index of the decision log, for reads of that log.
         """
         self._hold_fresh(key, subject, index)
         if subject:
@@ -54,13 +53,13 @@ class ReadLinearizability(Invariant):
             ]
             size = sum(len(decision.value) for decision in decisions)
             if size > READ_VALUE_BYTES_MAX // 2:
-                # An answer ends where it would become too large.
+                # Large responses are truncated.
                 expected = expected[: len(seen)]
         if seen != expected:
             self.broken(f'read {key} of {subject!r} at {index} saw {seen} for {expected}')
 
     def ranged(self, key: int, name: str, index: int, seen: Register) -> None:
-        """Hold that a read of a key is fresh, and shows the state at its index."""
+        """Check that a read of a key is fresh and shows the state at its index."""
         self._hold_fresh(key, name, index)
         expected = self._oracle.register(KEY + name, index)
         if seen != expected:
@@ -73,5 +72,5 @@ class ReadLinearizability(Invariant):
 
 
 def register_of(decision: Decision) -> Register:
-    """Return how a subject stands by a decision."""
+    """Return the register that a decision reports."""
     return decision.revision, decision.choice

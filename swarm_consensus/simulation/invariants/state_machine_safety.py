@@ -1,8 +1,8 @@
 """
 No two robots apply different entries at an index (Raft paper, 5.4.3), and none skips one.
 
-Equal logs must also make equal states: digests are compared wherever two robots stand at the same
-index.
+Equal logs must also produce equal states, so digests are compared whenever two robots reach the
+same index.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from swarm_consensus.simulation.invariants.invariant import Invariant
 
 
 class StateMachineSafety(Invariant):
-    """What was applied first at each index, and the digest after it."""
+    """Invariant that compares the applied entry and the state digest at each index."""
 
     name = 'state machine safety'
 
@@ -22,13 +22,13 @@ class StateMachineSafety(Invariant):
         self._digests: dict[int, tuple[str, str]] = {}
 
     def applied(self, robot: RobotFacts, entry: Entry, first: bool) -> None:
-        """Hold that it is the entry that was applied there first."""
+        """Check that the entry equals the one first applied at its index."""
         known = self.facts.committed[entry.index - 1]
         if known is not entry and known != entry:
             self.broken(f'{robot.name} applies {entry}, another robot applied {known}')
 
     def looked(self, robot: RobotFacts) -> None:
-        """Hold that the state is that of others with as much applied."""
+        """Check that the state matches that of other robots at the same index."""
         if robot.probe is None or not robot.applied:
             return
         digest = robot.probe.digest

@@ -1,6 +1,6 @@
 """
-The membership of many robots on virtual time: the real `Swim` of each, over a radio that loses.
+Membership simulation on virtual time: one real `Swim` per robot, over a lossy radio.
 
-One seed is one run: air.py has the robots, the radio and the time, storm.py draws what goes wrong,
-and checks.py holds what is promised. `bench/membership.py` measures with the same.
+The seed determines the run: air.py simulates robots, radio and time, storm.py injects faults, and
+checks.py verifies the guarantees. `bench/membership.py` uses the same simulation.
 """

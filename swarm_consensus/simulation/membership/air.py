@@ -1,8 +1,8 @@
 """
-Robots that only say who is there, on a radio that loses, delays, splits and heals.
+Robots that run only the membership protocol, on a radio with loss, delay and partitions.
 
-What a robot sends at one instant goes in one frame, which every robot in reach can hear, as on DDS;
-those that nothing in it is for do not read it. Its size is that of the real codec.
+Messages that a robot sends at one instant share a frame. As on DDS, every robot in range receives
+it, but only addressees process it. Frame sizes come from the real codec.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from swarm_consensus.protocols.gossip.swim.swim import Swim
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.wire import MESSAGES
 
-# How often who leaves says so.
+# Number of times a leaving robot announces its departure.
 FAREWELLS = 3
-# What comes for a robot that stalls waits in buffers, and these are bounded.
+# Maximum number of messages buffered for a stalled robot.
 WAITING_MAX = 10_000
 
 
 @value
 class Radio:
     """
-    :param loss: share of frames lost on their way to one receiver, 0..1.
-    :param doubled: share that arrive twice, 0..1.
-    :param delay_min: ticks, 1 or more.
-    :param delay_max: ticks; frames with different delays overtake each other.
+    :param loss: fraction of frames lost, per receiver, 0..1.
+    :param doubled: fraction of frames duplicated, 0..1.
+    :param delay_min: minimum delay in ticks, at least 1.
+    :param delay_max: maximum delay in ticks; different delays reorder frames.
     """
 
     loss: float = 0.0
@@ -47,10 +47,10 @@ class Robot:
     """
     One robot.
 
-    :ivar swim: None while it is down.
-    :ivar waiting: (sender, incarnation, message) that came while it stalls.
-    :ivar sent_bytes: of the batches of its frames.
-    :ivar read_bytes: of those that had something for it.
+    :ivar swim: None while the robot is down.
+    :ivar waiting: (sender, incarnation, message) received while stalled.
+    :ivar sent_bytes: total size of the batches sent.
+    :ivar read_bytes: total size of the batches received for this robot.
     """
 
     config: SwimConfig
@@ -67,19 +67,19 @@ class Robot:
 
     @property
     def works(self) -> bool:
-        """Whether it is there and does not stall."""
+        """Whether the robot is running and not stalled."""
         return self.swim is not None and not self.left and not self.stalled
 
 
 class Air:
     """
-    The world.
+    The simulated world: robots, radio and time.
 
-    :param seed: decides everything that is left to chance.
-    :param config: of every robot, but for its name and incarnation.
-    :param listener: told of (tick, robot, event) at every robot.
-    :param forgives_stalls: whether robots notice that they stalled, as the runtime does, and let
-        the time not pass; else all of it passes at once, and before they read what came.
+    :param seed: seed of all random choices.
+    :param config: configuration of every robot, except for its name and incarnation.
+    :param listener: called with (tick, robot, event) for the events of every robot.
+    :param forgives_stalls: whether robots detect a stall, as the runtime does, and ignore the lost
+        time; otherwise it all passes in one jump before they read their buffered messages.
     """
 
     def __init__(
@@ -107,18 +107,18 @@ class Air:
 
     @property
     def digest(self) -> str:
-        """Return a hash over all that was sent and told so far."""
+        """Return a hash of all messages and events so far."""
         return self._hash.hexdigest()
 
-    # -- what happens to robots -----------------------------------------------------------------
+    # -- robot lifecycle ---------------------------------------------------------------------------
 
     def start(self, name: str, **changes: object) -> None:
-        """Boot a robot, be it a new one or one that is down."""
+        """Boot a new robot, or restart one that is down."""
         robot = self.robots.get(name)
         if robot is None:
             robot = self.robots[name] = Robot(self._config)
         assert robot.swim is None, f'{name} runs'
-        # Far more than it ever refutes, as with milliseconds since 1970.
+        # Far more than refutations ever add, like a timestamp in milliseconds.
         robot.incarnation += 1_000
         robot.config = replace(
             self._config,
@@ -132,13 +132,13 @@ class Air:
         self._work(name)
 
     def crash(self, name: str) -> None:
-        """Take a robot down without a word."""
+        """Crash a robot without notifying its peers."""
         robot = self.robots[name]
         robot.swim = None
         robot.waiting.clear()
 
     def leave(self, name: str) -> None:
-        """Let a robot leave and go down."""
+        """Make a robot announce its departure and shut down."""
         robot = self.robots[name]
         assert robot.swim is not None
         robot.swim.leave()
@@ -151,11 +151,11 @@ class Air:
         robot.waiting.clear()
 
     def stall(self, name: str) -> None:
-        """Let a robot do nothing; what comes for it waits."""
+        """Stall a robot; its incoming messages are buffered."""
         self.robots[name].stalled = True
 
     def resume(self, name: str) -> None:
-        """Let a robot go on after a stall."""
+        """Resume a stalled robot."""
         robot = self.robots[name]
         if robot.swim is None or not robot.stalled:
             return
@@ -179,22 +179,22 @@ class Air:
         }  # fmt: skip
 
     def cut(self, sender: str, receiver: str) -> None:
-        """Let nothing pass from one robot to another; the way back stays."""
+        """Cut the link from `sender` to `receiver`, but not the reverse."""
         self._cut.add((sender, receiver))
 
     def heal(self) -> None:
-        """Mend all links."""
+        """Restore all links."""
         self._cut.clear()
 
     # -- time -----------------------------------------------------------------------------------
 
     def after(self, ticks: int, action: Callable[[], None]) -> None:
-        """Have something done after so many ticks."""
+        """Schedule an action after a number of ticks."""
         self._count += 1
         heapq.heappush(self._agenda, (self.now + ticks, self._count, action))
 
     def run(self, ticks: int) -> None:
-        """Let time pass."""
+        """Advance time."""
         until = self.now + ticks
         while self._agenda and self._agenda[0][0] <= until:
             self.now, _, action = heapq.heappop(self._agenda)
@@ -210,7 +210,7 @@ class Air:
 
     def _work(self, name: str, sender: str = '', incarnation: int = 0,
               messages: Sequence[Message] = ()) -> None:  # fmt: skip
-        """Let a robot do what is due and read what came, and send and tell what comes of it."""
+        """Run a robot's timers, process its messages and dispatch the effects."""
         robot = self.robots[name]
         swim = robot.swim
         if swim is None:
@@ -259,7 +259,7 @@ class Air:
     def arrive(
         self, name: str, sender: str, incarnation: int, messages: list[Message], size: int
     ) -> None:
-        """Let a frame arrive."""
+        """Deliver a frame to a robot."""
         robot = self.robots[name]
         if robot.swim is None:
             return
@@ -273,7 +273,7 @@ class Air:
 
 
 class _Arrival:
-    """A frame on its way."""
+    """An in-flight frame."""
 
     __slots__ = ('_air', '_incarnation', '_messages', '_receiver', '_sender', '_size')
 

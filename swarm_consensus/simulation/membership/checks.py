@@ -1,9 +1,9 @@
 """
-What the membership promises, held apart from what is checked.
+Checks of the membership guarantees, independent of the code under test.
 
-At each robot: no robot is ever older than it was, unless it was forgotten in between, an end is not
-undone but by the robot itself, and one whose farewell was heard is never called dead. When all is
-healed and quiet, every robot knows the same, and it is true.
+On each robot: a peer's version never decreases unless the peer was forgotten in between, only the
+peer itself can undo its death or departure, and a peer whose farewell was received is never
+declared dead. Once the swarm is healed and quiet, all robots have the same, correct view.
 """
 
 from __future__ import annotations
@@ -16,21 +16,21 @@ from swarm_consensus.simulation.membership.air import Air, Robot
 
 
 class Violation(AssertionError):
-    """The membership broke a promise."""
+    """A membership guarantee is violated."""
 
 
 class Checks:
-    """The promises, held while a run goes on; made before the first robot starts."""
+    """Checker of the guarantees during a run; create it before the first robot starts."""
 
     def __init__(self) -> None:
-        # At each boot of a robot, what it told of each other one: greatest incarnation, and the
-        # incarnations whose farewell it has heard.
+        # Per boot of a robot: the highest incarnation it reported for each peer, and the
+        # incarnations whose farewell it received.
         self._told: dict[tuple[str, int], dict[str, int]] = defaultdict(dict)
         self._farewells: dict[tuple[str, int], set[tuple[str, int]]] = defaultdict(set)
         self._versions: dict[tuple[str, int], dict[str, tuple[int, int, int]]] = defaultdict(dict)
 
     def told(self, robot: Robot, name: str, event: MemberEvent) -> None:
-        """Hold what a robot tells."""
+        """Check an event reported by a robot."""
         here = (name, robot.incarnation)
         before = self._told[here].get(event.robot, 0)
         if event.incarnation < before:
@@ -42,11 +42,11 @@ class Checks:
         elif event.news is News.DIED and of in self._farewells[here]:
             raise Violation(f'{name} had heard the farewell: {event}')
         elif event.news is News.FORGOTTEN:
-            # Who is heard again after that is a newcomer, of whom nothing is known but its boot.
+            # If the peer reappears, it is a newcomer and only its boot is known.
             self._versions[here].pop(event.robot, None)
 
     def look(self, air: Air) -> None:
-        """Hold what all robots know at this moment."""
+        """Check the current views of all robots."""
         for name, robot in air.robots.items():
             if robot.swim is None:
                 continue
@@ -60,7 +60,7 @@ class Checks:
                 known[member.robot] = order
 
     def agree(self, air: Air) -> None:
-        """Hold that all robots that are there know the same, and that it is true."""
+        """Check that all running robots have the same, correct view."""
         there = {name: robot for name, robot in air.robots.items() if robot.swim is not None}
         ends: dict[str, tuple[str, State]] = {}
         for name, robot in there.items():

@@ -1,5 +1,5 @@
 """
-The run of one seed: robots come and go, stall and are cut off on a bad radio; then all is healed.
+One seeded run: robots join, leave, stall and disconnect on a lossy radio; then faults heal.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from swarm_consensus.simulation.membership.checks import Checks, Violation
 
 SECOND = 50
 TROUBLES = 40
-# Between two troubles at most, and how long robots have at last to agree.
+# Maximum time between two faults, and the time allowed for final convergence.
 PAUSE = 6 * SECOND
 CALM = 90 * SECOND
 
@@ -22,9 +22,9 @@ CALM = 90 * SECOND
 @value
 class Report:
     """
-    What a run came to.
+    The result of a run.
 
-    :param digest: hash of all that was sent and told.
+    :param digest: hash of all messages and events.
     """
 
     robots: int
@@ -33,7 +33,7 @@ class Report:
 
 
 def config_of(random: Random, named: tuple[str, ...]) -> SwimConfig:
-    """Draw how the robots of a run are set up."""
+    """Generate a random robot configuration."""
     probe_ticks = random.choice((10, 25, 50))
     return SwimConfig(
         robot='any',
@@ -59,7 +59,7 @@ def config_of(random: Random, named: tuple[str, ...]) -> SwimConfig:
 
 class Storm:
     """
-    :param seed: decides everything.
+    :param seed: seed that determines the run.
     """
 
     def __init__(self, seed: int) -> None:
@@ -79,9 +79,9 @@ class Storm:
 
     def run(self) -> Report:
         """
-        Run.
+        Run to the end.
 
-        :raises Violation: a promise is broken.
+        :raises Violation: a guarantee is violated.
         """
         air, random = self.air, self._random
         for name in self._names:
@@ -137,7 +137,7 @@ def run_seed(seed: int) -> Report:
     """
     Run a seed.
 
-    :raises Violation: a promise is broken.
+    :raises Violation: a guarantee is violated.
     """
     try:
         return Storm(seed).run()

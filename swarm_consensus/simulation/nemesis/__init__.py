@@ -1,7 +1,7 @@
 """
-The nemesis: sources of faults, each in a file with its kind, drawn and timed by the seed.
+The nemesis: fault sources, grouped into files by kind, selected and timed by the seed.
 
-A new source is a `Trouble` and a line in SOURCES.
+To add a source, subclass `Trouble` and add a line to SOURCES.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from swarm_consensus.simulation.nemesis.undone import Rollbacks
 from swarm_consensus.simulation.plan import Plan
 from swarm_consensus.simulation.world import World
 
-# Each source, how likely a seed has it, and how often it strikes beside the others.
+# Each source, the probability that a seed enables it, and its relative fault rate.
 SOURCES: tuple[tuple[type[Trouble], float, float], ...] = (
     (Weather, 0.7, 1.0),
     (Cuts, 0.6, 1.0),
@@ -50,10 +50,10 @@ SOURCES: tuple[tuple[type[Trouble], float, float], ...] = (
 
 class Nemesis:
     """
-    All troubles of a run.
+    The fault injector of a run.
 
-    :param seed: of the run.
-    :param plan: of the run; it says what must not be, and how often all else strikes.
+    :param seed: seed of the run.
+    :param plan: plan of the run, which excludes some sources and sets the fault rate.
     """
 
     def __init__(self, seed: int, world: World, plan: Plan) -> None:
@@ -62,7 +62,7 @@ class Nemesis:
         self._vehemence = plan.vehemence
         self._troubles: list[tuple[Trouble, Random, float]] = []
         for source, likely, often in SOURCES:
-            # A stream for each: a source that is added leaves the others as they are.
+            # Each source has its own random stream, so adding one does not affect the others.
             random = Random(f'{seed}/{source.__name__}')
             if random.random() < likely and source.__name__ not in plan.absent:
                 trouble = source(world, Random(random.getrandbits(64)))
@@ -70,11 +70,11 @@ class Nemesis:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """Return the names of the sources that this seed has."""
+        """Return the names of the sources enabled for this seed."""
         return tuple(type(trouble).__name__ for trouble, _, _ in self._troubles)
 
     def begin(self, until_ns: int) -> None:
-        """Strike again and again, until a time."""
+        """Inject faults repeatedly until the given time."""
         self._until_ns = until_ns
         for entry in self._troubles:
             self._plan(*entry)
@@ -93,7 +93,7 @@ class Nemesis:
         self._world.at(at_ns, strike)
 
     def heal(self) -> None:
-        """End all troubles, and start the robots that are down."""
+        """Heal all faults and start the robots that are down."""
         self._world.observer.noted(self._world.now_ns, 'all is healed')
         self._world.network.heal()
         for trouble, _, _ in self._troubles:

@@ -1,4 +1,4 @@
-"""Troubles of time: robots that do nothing for a while, and clocks that change their speed."""
+"""Timing faults: stalled robots and clock drift."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from swarm_consensus.simulation.nemesis.trouble import Trouble
 
 
 class Stalls(Trouble):
-    """A robot does nothing for a while, then gets all that came for it at once."""
+    """A fault that stalls a robot for a while, then delivers its queued inputs in a burst."""
 
     def strike(self) -> None:
         """Stall a robot."""
@@ -22,14 +22,14 @@ class Stalls(Trouble):
         self.world.resume(robot)
 
     def heal(self) -> None:
-        """Let all go on."""
+        """Resume all robots."""
         super().heal()
         for robot in self.world.robots:
             self.world.resume(robot)
 
 
 class Drifts(Trouble):
-    """The clock of a robot becomes fast or slow."""
+    """A fault that makes a robot's clock run fast or slow."""
 
     def strike(self) -> None:
         """Change the speed of a clock."""
@@ -39,7 +39,7 @@ class Drifts(Trouble):
         self.note(f'the clock of {robot} runs at {permille} thousandths')
 
     def heal(self) -> None:
-        """Let all clocks run as they should."""
+        """Restore the normal rate of all clocks."""
         super().heal()
         for robot in self.world.robots:
             self.world.skew(robot, 1000)

@@ -1,13 +1,13 @@
 """
-Troubles of the disks.
+Disk faults.
 
-Which faults are legal: a write that has not returned may be there after a crash or not (the
-crash points of nemesis/power.py), wholly and never in part, since a torn tail is cut. A write that
-returned must be there: Raft's safety rests on it, and a disk that forgets it silently, were it
-only one, can lose what was committed. So damage is always found by the robot that has it, which
-then comes back without its log and without a vote (`HardState.lost`), and without what it said in
-agreements; and no more robots are damaged than the others are a quorum without, or the swarm could
-never go on, nor more than the level agreed bears, where there are subjects of it.
+Allowed faults: after a crash, an unfinished write may or may not survive (see the crash points of
+nemesis/power.py), but never partially, since a torn tail is truncated. A completed write must
+survive: Raft's safety depends on it, and even one disk that silently loses it can lose committed
+entries. A robot therefore always detects its own damage, and restarts without its log, its vote
+(`HardState.lost`) and its agreement statements. The undamaged robots must remain a quorum so that
+the swarm can progress; with agreed subjects, damage also stays within what the `agreed` level
+tolerates.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from swarm_consensus.simulation.world import World
 
 
 class FullDisks(Trouble):
-    """A disk has no room for a while."""
+    """A fault that makes a disk full for a while."""
 
     def strike(self) -> None:
         """Fill the disk of a robot."""
@@ -35,14 +35,14 @@ class FullDisks(Trouble):
         self.note(f'the disk of {robot} has room')
 
     def heal(self) -> None:
-        """Make room everywhere."""
+        """Free the space on all disks."""
         super().heal()
         for robot in self.world.robots:
             self.world.disk(robot).full = False
 
 
 class SlowDisks(Trouble):
-    """Each write of a disk takes long for a while, as on a card that clears its blocks."""
+    """A fault that slows a disk's writes for a while, like a flash card erasing blocks."""
 
     def strike(self) -> None:
         """Slow the disk of a robot down."""
@@ -57,21 +57,21 @@ class SlowDisks(Trouble):
         self.note(f'the disk of {robot} is fast again')
 
     def heal(self) -> None:
-        """Make all disks fast."""
+        """Restore the speed of all disks."""
         super().heal()
         for robot in self.world.robots:
             self.world.slow_disk(robot, 0)
 
 
 class Rots(Trouble):
-    """A disk is found damaged when its robot boots."""
+    """A fault that corrupts a disk, which the robot detects at boot."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
         self._damaged: set[str] = set()
 
     def strike(self) -> None:
-        """Damage the disk of a robot, which goes down and comes back."""
+        """Crash a robot, corrupt its disk and restart it."""
         world, robot = self.world, self.victim()
         self._damaged = {other for other in self._damaged if not self._is_back(other)}
         if not self._is_spared(robot):
@@ -100,7 +100,7 @@ class Rots(Trouble):
             self.later(self.milliseconds(50, 100), lambda: self._start(robot))
 
     def _is_back(self, robot: str) -> bool:
-        """Return whether a robot that was damaged is a member like any other."""
+        """Return whether a damaged robot has fully recovered."""
         runtime = self.world.runtime(robot)
         if runtime is None:
             return False
@@ -108,7 +108,7 @@ class Rots(Trouble):
         return not probe.lost and not probe.forgot_what_it_said
 
     def _is_spared(self, victim: str) -> bool:
-        """Return whether the robots that are whole are a quorum without one more."""
+        """Return whether the intact robots remain a quorum without `victim`."""
         without = self._damaged | {victim}
         known = False
         for robot in self.world.robots:

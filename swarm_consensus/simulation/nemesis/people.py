@@ -1,4 +1,4 @@
-"""What people do in the midst of it: hand leadership over, and change who votes."""
+"""Operator actions during a run: leadership transfers and voter changes."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from swarm_consensus.simulation.world import World
 
 
 class Transfers(Trouble):
-    """Somebody asks any robot that another one, or any other, shall lead."""
+    """Requests to a random robot to transfer leadership to a given or arbitrary target."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
         self._key = 0
 
     def strike(self) -> None:
-        """Ask."""
+        """Request a leadership transfer."""
         self._key += 1
         robot = self.victim()
         target = self.random.choice(['', *self.world.robots])
@@ -28,14 +28,14 @@ class Transfers(Trouble):
 
 
 class Changes(Trouble):
-    """Somebody asks any robot for another membership, any one; at the end for the whole swarm."""
+    """Requests to a random robot for a random membership; healing re-adds all robots."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
         self._key = 0
 
     def strike(self) -> None:
-        """Ask for some voters, some learners, and the rest out of the swarm."""
+        """Request random voters and learners, removing all other robots."""
         robots = list(self.world.robots)
         self.random.shuffle(robots)
         voters = self.random.randint(1, len(robots))
@@ -43,7 +43,7 @@ class Changes(Trouble):
         self._ask(self.victim(), robots[:voters], robots[voters:learners])
 
     def heal(self) -> None:
-        """Have all take part again: what was left out would never hear of the end."""
+        """Add all robots back, since removed ones would never receive the final state."""
         super().heal()
         self._take_all_in()
 
@@ -56,7 +56,7 @@ class Changes(Trouble):
             out = [robot for robot in robots if robot not in membership.robots]
             if out:
                 self._ask(leader, list(membership.voters), [*membership.learners, *out])
-        # Again until they are in: leaders come and go, and a change may be under way.
+        # Keep retrying: the leader may change, and another change may be in progress.
         self.world.at(self.world.now_ns + SECOND // 2, self._take_all_in)
 
     def _ask(self, robot: str, voters: list[str], learners: list[str]) -> None:

@@ -1,4 +1,4 @@
-"""Troubles of the power: robots go down, between steps or within one, and come back."""
+"""Power faults: robots crash between or within steps, and restart."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from swarm_consensus.simulation.world import World
 
 
 class Crashes(Trouble):
-    """A robot goes down at once, or at a point of one of its next steps."""
+    """A fault that crashes a robot immediately or at a point in one of its next steps."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
-        # Whether robots come back at once, before the others take note.
+        # Maximum downtime; with the shortest, robots restart before their peers notice.
         self._down_ms_max = random.choice([5, 300, 1500])
 
     def strike(self) -> None:
-        """Bring a robot down."""
+        """Crash a robot."""
         robot = self.victim()
         if not self.world.up(robot):
             return
@@ -39,17 +39,17 @@ class Crashes(Trouble):
             self._come_back(robot)
 
     def heal(self) -> None:
-        """Let no fuse blow any more."""
+        """Disarm all pending crashes."""
         super().heal()
         for robot in self.world.robots:
             self.world.arm(robot, None)
 
 
 class Blackouts(Crashes):
-    """All robots go down in the same moment, and come back one by one."""
+    """A fault that crashes all robots simultaneously and restarts them one by one."""
 
     def strike(self) -> None:
-        """Bring all robots down."""
+        """Crash all robots."""
         for robot in self.world.robots:
             if self.world.up(robot):
                 self.world.crash(robot)
@@ -57,10 +57,10 @@ class Blackouts(Crashes):
 
 
 class Flickers(Crashes):
-    """The power fails right after a write, as often as it can, and is back at once."""
+    """A frequent fault that cuts power right after a write and restores it immediately."""
 
     def strike(self) -> None:
-        """Let a robot go down after its next write and come back right then."""
+        """Crash a robot after its next write and restart it immediately."""
         robot = self.victim()
         if not self.world.up(robot):
             return

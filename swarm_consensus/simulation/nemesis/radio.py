@@ -1,4 +1,4 @@
-"""Troubles of the radio: bad weather, small MTUs, congestion, and broken links."""
+"""Radio faults: packet loss, small MTUs, congestion and broken links."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from swarm_consensus.simulation.network import MTU, Faults
 
 
 class Weather(Trouble):
-    """Loss, repetition, delay and so reordering of frames, better and worse by turns."""
+    """Varying frame loss, duplication, delay and reordering."""
 
     def strike(self) -> None:
-        """Change the weather."""
+        """Choose new loss, duplication and delay settings."""
         choice = self.random.choice
         self.world.network.faults = Faults(
             loss=choice([0, 0, 0.02, 0.1, 0.3]),
@@ -21,7 +21,7 @@ class Weather(Trouble):
         self.note(f'weather: {self.world.network.faults}')
 
     def heal(self) -> None:
-        """Let the sun shine."""
+        """Restore a fault-free radio."""
         super().heal()
         self.world.network.faults = Faults()
 
@@ -62,10 +62,10 @@ class Congestion(Trouble):
 
 
 class Cuts(Trouble):
-    """Partitions, of both directions or one, that last for a while."""
+    """Temporary two-way or one-way partitions."""
 
     def strike(self) -> None:
-        """Cut links in one of several ways, in place of those that are cut."""
+        """Replace the current partition with a random new one."""
         network, robots = self.world.network, self.world.robots
         network.mend()
         kind = self.random.choice(['halves', 'halves', 'alone', 'pair', 'deaf', 'mute', 'bridge'])
@@ -77,11 +77,12 @@ class Cuts(Trouble):
         elif kind == 'alone':
             network.split([[victim], others])
         elif kind == 'pair' and others:
-            # A leader with one follower: its entries get to few, and what they mean is open.
+            # A leader with one follower: its entries reach only a few robots, so their fate is
+            # undecided.
             friend = self.random.choice(others)
             network.split([[victim, friend], [robot for robot in others if robot != friend]])
         elif kind == 'bridge' and len(others) > 1:
-            # Two halves that only one robot hears both of.
+            # Two halves, with only one robot in range of both.
             half = len(others) // 2
             network.split([others[:half], others[half:]])
         for other in others:
@@ -97,16 +98,16 @@ class Cuts(Trouble):
         self.world.network.mend()
 
     def heal(self) -> None:
-        """Mend all links."""
+        """Restore all links."""
         super().heal()
         self.world.network.heal()
 
 
 class Gaps(Trouble):
-    """One link is missing, one way or both, often for as long as it takes to find a way round."""
+    """A fault that cuts one link in one or both directions, often long enough for rerouting."""
 
     def strike(self) -> None:
-        """Take a link out, in place of the one that was missing."""
+        """Cut a link and restore the previously cut one."""
         victim = self.victim()
         others = [robot for robot in self.world.robots if robot != victim]
         if not others:
@@ -124,7 +125,7 @@ class Gaps(Trouble):
 
 
 class Clogs(Trouble):
-    """Links that hold everything back for a while, and then let it go at once."""
+    """A fault that makes links delay all frames for a while, then release them in a burst."""
 
     def strike(self) -> None:
         """Clog one link, or all links of a robot one after another (swizzle-clogging)."""

@@ -1,4 +1,4 @@
-"""One source of faults: what all of them have in common."""
+"""Base class of the fault sources."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ class Trouble:
     """
     A source of faults, independent of all others.
 
-    :param world: where it strikes.
-    :param random: a stream of its own, so that another source changes nothing in this one.
-    :ivar quiet: no other source may strike now.
+    :param world: the world in which to inject faults.
+    :param random: a separate random stream, so that other sources do not affect this one.
+    :ivar quiet: whether other sources must pause.
     """
 
     def __init__(self, world: World, random: Random) -> None:
@@ -27,19 +27,19 @@ class Trouble:
         self.quiet = False
 
     def strike(self) -> None:
-        """Do something bad now, and plan for its end where it has one."""
+        """Inject a fault now and schedule its end, if it has one."""
         raise NotImplementedError
 
     def heal(self) -> None:
-        """Undo all that still lasts, for good: what is planned must do nothing any more."""
+        """Heal all remaining faults permanently and disable scheduled actions."""
         self.healed = True
 
     def note(self, text: str) -> None:
-        """Say what is done, for the trace."""
+        """Add a note to the trace."""
         self.world.observer.noted(self.world.now_ns, text)
 
     def later(self, delay_ns: int, action: Callable[[], None]) -> None:
-        """Do something after a while, unless all was healed until then."""
+        """Schedule an action after a delay; it is skipped if the faults are healed by then."""
 
         def act() -> None:
             if not self.healed:
@@ -52,7 +52,7 @@ class Trouble:
         return self.random.randint(low * MILLISECOND, high * MILLISECOND)
 
     def leaders(self) -> list[str]:
-        """Return the robots that lead, as they believe."""
+        """Return the robots that believe they are leader."""
         found = []
         for robot in self.world.robots:
             runtime = self.world.runtime(robot)
@@ -61,7 +61,7 @@ class Trouble:
         return found
 
     def keeps_quorum(self, without: Collection[str]) -> bool:
-        """Return whether the voters are a quorum without these, as each robot sees it."""
+        """Return whether, in every robot's view, the voters keep a quorum without these."""
         for robot in self.world.robots:
             runtime = self.world.runtime(robot)
             if runtime is None:
@@ -74,7 +74,7 @@ class Trouble:
         return True
 
     def victim(self) -> str:
-        """Return a robot, up or down: often one that leads, where it hurts most."""
+        """Return a random robot, up or down, with a bias towards leaders."""
         leaders = self.leaders()
         if leaders and self.random.random() < 0.5:
             return self.random.choice(leaders)

@@ -1,12 +1,12 @@
 """
-A robot comes back with an older copy of its disk: a backup, a cloned card, a snapshot of a machine.
+Disk rollbacks: a robot restarts from a backup, a cloned card or a VM snapshot.
 
-Which of these faults are legal: one robot at a time, while all others run, as they have since the
-copy was made, and are a quorum without it, since it comes back without a vote. Until the robot has
-heard from them how far it had been nothing else goes wrong but the weather. Where others were off
-as well nobody could know: a disk that forgets silently can then lose what was committed, and a
-fork is all that can be found. Of what a robot says in agreements nobody keeps account for it, so
-where there are subjects of that level a copy is of an earlier boot.
+Allowed faults: one robot at a time, while all others have been running since the copy was made and
+form a quorum without it, since it restarts without a vote. Until its peers have told it how far it
+had progressed, only `Weather` faults occur. If other robots had been down too, the rollback would
+be undetectable: committed entries could be lost, and only the resulting fork could be found. Peers
+do not track a robot's agreement statements, so with agreed subjects the copy is from an earlier
+boot.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from swarm_consensus.storage.memory import DiskCopy
 
 
 class Rollbacks(Trouble):
-    """Copies of disks are made, and put back later."""
+    """A fault that copies a disk and restores the copy later."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
-        # The copy of each robot, its boot then, and those of the others.
+        # By robot: its disk copy, its boot count at that time, and those of the other robots.
         self._copies: dict[str, tuple[DiskCopy, int, dict[str, int]]] = {}
 
     def strike(self) -> None:
-        """Make a copy of a disk, or put one back, with its robot down for it."""
+        """Copy a disk, or crash a robot and restore its copy."""
         world, robot = self.world, self.victim()
         if self.quiet or not self._all_well():
             return
@@ -57,7 +57,7 @@ class Rollbacks(Trouble):
         return {other: self.world.boots(other) for other in self.world.robots if other != robot}
 
     def _all_well(self) -> bool:
-        """Return whether all robots run, and none has lost what it promised."""
+        """Return whether all robots are running and none has lost persisted state."""
         for robot in self.world.robots:
             runtime = self.world.runtime(robot)
             if runtime is None or self.world.stalled(robot):
@@ -71,11 +71,11 @@ class Rollbacks(Trouble):
         if self.world.up(robot) or self.world.start(robot):
             self._watch(robot)
         else:
-            # Its disk is full, or it crashed at once.
+            # The disk is full, or the robot crashed immediately.
             self.later(self.milliseconds(100, 200), lambda: self._start(robot))
 
     def _watch(self, robot: str) -> None:
-        """Let the others go on with their troubles once the robot takes part."""
+        """Let the other fault sources resume once the robot participates again."""
         runtime = self.world.runtime(robot)
         if runtime is None:
             self._start(robot)

@@ -133,7 +133,7 @@ class Process:
 
     def wait(self, timeout: float = WAIT_S) -> int:
         """
-        Wait for its end and return the exit code (negative: the signal).
+        Wait for the process to exit and return its exit code (negative for a signal).
 
         :param timeout: s.
         :raises subprocess.TimeoutExpired: when it still runs then.

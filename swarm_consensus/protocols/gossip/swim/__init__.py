@@ -1,5 +1,5 @@
 """
-Membership: who is there, found out by probing a few and telling all (SWIM with Lifeguard).
+Membership detection by probing and gossip (SWIM with Lifeguard).
 
 Das, Gupta, Motivala: SWIM, Scalable Weakly-consistent Infection-style Process Group Membership
 Protocol (DSN 2002). Dadgar, Phillips, Currey: Lifeguard, Local Health Awareness for More Accurate
@@ -11,11 +11,10 @@ Failure Detection (DSN-W 2018).
         while (effects := swim.take_effects()) is not None:
             ...  # send what it says, tell what it says
 
-Nothing happens but in these calls, and nothing has to be durable. Every message may be lost,
-doubled, delayed or overtaken.
+State changes only in these calls, and nothing needs to be durable. Any message may be lost,
+duplicated, delayed or reordered.
 
-Two things are other than in the papers, since frames on DDS are heard by every robot in reach.
-What one robot says of a third goes to all at once, and who hears it from others says it less
-often. And who was heard a moment ago, whatever it said, need not be asked whether it lives
-(`fresh_ticks`); silence alone accuses nobody, it only makes a robot ask.
+There are two differences from the papers, because DDS frames reach every robot in range. Updates
+are broadcast, and a robot that overhears one repeats it less often. A robot from which any message
+arrived recently is not probed (`fresh_ticks`); silence only triggers a probe, never a suspicion.
 """

@@ -1,8 +1,8 @@
 """
-How well this robot itself is: the local health multiplier (Lifeguard, IV.A).
+The local health multiplier (Lifeguard, IV.A).
 
-A robot that is slow misses the answers to its probes and takes healthy robots for dead. What it can
-see of its own health makes it wait longer.
+A slow robot misses the responses to its probes and would declare healthy robots dead. It therefore
+extends its timeouts when it detects that it is unhealthy.
 """
 
 from __future__ import annotations
@@ -12,8 +12,8 @@ class Awareness:
     """
     The local health of a robot.
 
-    :param multiplier_max: most by which waits are stretched; 1: never.
-    :ivar score: 0 where it is well, up to multiplier_max - 1.
+    :param multiplier_max: maximum timeout multiplier; 1 disables it.
+    :ivar score: 0 if healthy, up to multiplier_max - 1.
     """
 
     def __init__(self, multiplier_max: int) -> None:
@@ -21,9 +21,9 @@ class Awareness:
         self.score = 0
 
     def note(self, change: int) -> None:
-        """Take note of something good (below 0) or bad (above 0)."""
+        """Adjust the score: negative for a success, positive for a failure."""
         self.score = min(max(self.score + change, 0), self._score_max)
 
     def stretch(self, ticks: int) -> int:
-        """Return how long to wait for what takes so long in health."""
+        """Return a timeout scaled by the local health multiplier."""
         return ticks * (self.score + 1)

@@ -1,9 +1,9 @@
 """
-Comparing all that is known with one other robot, now and then (push-pull anti-entropy).
+Periodic full-state comparison with one peer (push-pull anti-entropy).
 
-What is told a bounded number of times may miss a robot, and parts of a swarm that was split have
-missed much. Two robots that know the same find so by a hash. Else one sends what it knows, page by
-page, and the other answers each page with what it knows better.
+Bounded gossip may miss a robot, and partitions miss many updates. Two robots first compare a hash.
+If it differs, one sends its state page by page, and the other answers each page with its newer
+claims.
 """
 
 from __future__ import annotations
@@ -17,15 +17,15 @@ from swarm_consensus.protocols.gossip.swim.effects import Send
 from swarm_consensus.protocols.gossip.swim.member_table import MemberTable
 from swarm_consensus.protocols.gossip.swim.messages import Claim, Digest, Roll, State
 
-# Of all robots that hear that a part of the swarm is back, about so many ask what it knows.
+# Approximate number of robots that synchronize with a partition when it reconnects.
 RECONCILERS = 3
 
 
 def digest_of(claims: Iterable[Claim]) -> int:
-    """Return a hash of what is claimed, whoever says it, and in whatever order; 64 bits."""
+    """Return a 64-bit hash of the claims, independent of accusers and order."""
     hashed = hashlib.blake2b(digest_size=8)
     for claim in sorted(claims, key=lambda claim: claim.robot):
-        # A suspicion is over soon, and each robot has its own.
+        # Hash SUSPECT as ALIVE: suspicions are short-lived and differ between robots.
         state = State.ALIVE if claim.state is State.SUSPECT else claim.state
         name = claim.robot.encode('utf-8', 'surrogatepass')
         hashed.update(len(name).to_bytes(4, 'big') + name)
@@ -36,23 +36,23 @@ def digest_of(claims: Iterable[Claim]) -> int:
 
 class Comparing:
     """
-    The comparisons of one robot.
+    One robot's state comparisons.
 
-    :ivar due: tick at which it begins one.
-    :ivar send: what is to be sent, until it is taken.
+    :ivar due: tick of the next comparison.
+    :ivar send: queued outgoing messages.
     """
 
     def __init__(self, config: SwimConfig, table: MemberTable, random: Random) -> None:
         self._config = config
         self._table = table
         self._random = random
-        # Who comes knows nobody, and asks until somebody has told it all.
+        # A new robot knows no members, so it retries until a peer has sent its state.
         self._told = False
         self.due = table.now + 1
         self.send: list[Send] = []
 
     def step(self, own: Claim) -> None:
-        """Begin a comparison, if it is time."""
+        """Start a comparison if one is due."""
         config, table = self._config, self._table
         if table.now < self.due:
             return
@@ -66,20 +66,20 @@ class Comparing:
 
     def _wait(self) -> None:
         ticks = self._config.sync_ticks if self._told else self._config.probe_ticks
-        # Spread, so that robots that start together do not compare together ever after.
+        # Add jitter, so that robots that start together do not stay synchronized.
         self.due = self._table.now + ticks // 2 + 1 + self._random.randrange(ticks)
 
     def returned(self, robot: str, own: Claim) -> None:
         """
-        Hear that a robot is back that was dead, with the same boot: a split is healed.
+        Handle a dead robot returning with the same boot, which means a partition healed.
 
-        What its part of the swarm knows is then of interest, to some: they tell the others.
+        A few robots then synchronize with it and gossip the result to the others.
         """
         if self._random.random() * self._table.size < RECONCILERS:
             self.send.append(Send((robot,), Digest(digest_of(self._claims(own)))))
 
     def compared(self, sender: str, digest: Digest, own: Claim) -> None:
-        """Answer with all that this robot knows, unless the other knows the same."""
+        """Respond with all local claims unless the digests match."""
         claims = self._claims(own)
         if digest_of(claims) == digest.digest:
             self.send.append(Send((sender,), Roll('', '', (), False)))
@@ -93,7 +93,7 @@ class Comparing:
             after = until
 
     def told(self, sender: str, roll: Roll, own: Claim) -> None:
-        """Take note of a page, whose claims are taken in already, and tell what it lacks."""
+        """Handle a page whose claims are already applied, and send the claims it lacks."""
         if not self._told:
             self._told = True
             self._wait()

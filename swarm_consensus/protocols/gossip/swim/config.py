@@ -1,4 +1,4 @@
-"""How one robot's membership is set up: each setting with its meaning, unit and consequence."""
+"""Membership configuration of one robot."""
 
 from __future__ import annotations
 
@@ -23,44 +23,44 @@ _FROM_1 = (
     'members_max',
     'ticks_per_second',
 )
-# Requests of others that are under way at once. Each lasts a probe timeout.
+# Maximum number of concurrent indirect probes for other robots. Each lasts one probe timeout.
 RELAYS_MAX = 256
 
 
 @value
 class SwimConfig:
     """
-    Settings of one robot. Times are ticks; the length of a tick is the caller's choice.
+    SWIM settings. Times are in ticks; the caller chooses the tick length.
 
-    :param incarnation: of this boot; greater than that of all boots before it.
-    :param named: robots that belong to the swarm whether they are there or not. They are asked by
-        who comes, and are never forgotten.
-    :param admitted: robots that may be members; None: whoever says that it is there.
-    :param ticks_per_second: for what is told in seconds.
-    :param probe_ticks: length of a round, in which a robot asks one other whether it lives.
-    :param probe_timeout_ticks: how long the answer may take before others are asked for help; less
-        than half of a round, as these have to wait as long.
-    :param fresh_ticks: a robot that was heard within so long is not asked; 0: all are asked, as
-        published.
-    :param targets_max: robots asked in one round. More than one is of use only with `fresh_ticks`,
-        where it lets a robot that is cut off notice all that are gone at once.
-    :param helpers: robots that are asked to ping one that did not answer.
-    :param suspicion_multiplier: least time that a suspect has to refute, in rounds times the
-        logarithm of the swarm. Longer: fewer robots taken for dead that only stalled.
-    :param suspicion_stretch: a suspect with one accuser has so many times longer; 1: as long, so
-        without Lifeguard.
-    :param confirmations: further accusers after which the time is the least; in a swarm that has
-        fewer robots, all of them.
-    :param retransmit_multiplier: how often news is sent, times the logarithm of the swarm.
-    :param gossip_ticks: time between two sendings of news.
-    :param sync_ticks: time between two comparisons of all that is known with another robot.
-    :param reconnect_ticks: about how often somebody asks each dead robot whether it is back.
+    :param incarnation: incarnation of this boot; greater than that of all earlier boots.
+    :param named: robots that belong to the swarm even when absent. Joining robots contact them, and
+        they are never forgotten.
+    :param admitted: robots that may be members; None admits any robot.
+    :param ticks_per_second: used to convert times that are sent in seconds.
+    :param probe_ticks: length of a round, in which a robot probes one peer.
+    :param probe_timeout_ticks: timeout before indirect probes are requested; less than half a
+        round, because the helpers wait equally long.
+    :param fresh_ticks: robots heard within this time are not probed; 0 probes all, as in the paper.
+    :param targets_max: maximum number of robots probed per round. More than one is useful only with
+        `fresh_ticks`, where it lets a partitioned robot detect all missing peers together.
+    :param helpers: number of robots asked to ping an unresponsive one.
+    :param suspicion_multiplier: minimum time for a suspect to refute, in rounds times the logarithm
+        of the swarm size. Larger values declare fewer stalled robots dead.
+    :param suspicion_stretch: timeout multiplier for a suspect with a single accuser; 1 disables
+        this Lifeguard feature.
+    :param confirmations: number of further accusers at which the timeout reaches its minimum; all
+        robots in a smaller swarm.
+    :param retransmit_multiplier: number of times an update is sent, multiplied by the logarithm of
+        the swarm size.
+    :param gossip_ticks: interval between gossip messages.
+    :param sync_ticks: interval between full-state comparisons with a peer.
+    :param reconnect_ticks: approximate interval at which some robot probes each dead robot.
     :param keep_ticks: how long a robot that is dead or has left is remembered.
-    :param awareness_max: most by which a robot that is ill itself stretches its waits; 1: never, so
-        without Lifeguard.
-    :param buddy: whether a suspect that is asked or heard is told at once what it is accused of.
-    :param members_max: robots that are remembered; further ones are refused.
-    :raises ConfigError: settings that contradict each other, with what to change.
+    :param awareness_max: maximum factor by which an unhealthy robot extends its timeouts; 1
+        disables this Lifeguard feature.
+    :param buddy: whether a suspect is told of the suspicion immediately when it is probed or heard.
+    :param members_max: maximum number of robots tracked; further ones are refused.
+    :raises ConfigError: the settings are inconsistent; the message says what to change.
     """
 
     robot: str
@@ -108,14 +108,14 @@ class SwimConfig:
             raise ConfigError('a robot is named and not admitted')
 
     def copies(self, members: int) -> int:
-        """Return how often news is sent in a swarm of so many (SWIM, 4.1: lambda log n)."""
+        """Return how often an update is sent for a swarm size (SWIM, 4.1: lambda log n)."""
         return self.retransmit_multiplier * math.ceil(math.log10(members + 1))
 
     def suspicion(self, members: int) -> tuple[int, int, int]:
         """
-        Return (confirmations wanted, shortest, longest time in ticks) of a suspicion.
+        Return a suspicion's required confirmations and minimum and maximum ticks.
 
-        :param members: of the swarm, this robot and the suspect included.
+        :param members: swarm size, including this robot and the suspect.
         """
         scale = max(1.0, math.log10(max(1, members)))
         shortest = math.floor(self.suspicion_multiplier * scale * self.probe_ticks)
@@ -123,5 +123,5 @@ class SwimConfig:
         return wanted, shortest, shortest * self.suspicion_stretch
 
 
-# What fits into one message that holds claims.
+# Number of claims sent per message.
 PAGE = CLAIMS_MAX // 2

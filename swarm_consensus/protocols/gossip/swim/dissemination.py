@@ -1,10 +1,9 @@
 """
-News on its way to all: each piece is sent a bounded number of times (SWIM, 4.1).
+Dissemination of updates, each sent a bounded number of times (SWIM, 4.1).
 
-In a swarm where frames reach one robot each, lambda log n copies from every robot that has heard of
-it reach all with high probability. Here a copy reaches everybody in range, so what others are heard
-to say counts as said, too (as in Trickle, RFC 6206); but each robot says it once at least, since
-some may hear this robot alone.
+With unicast, lambda log n copies from every informed robot reach all robots with high probability.
+Here a copy reaches every robot in range, so overheard copies count too (as in Trickle, RFC 6206).
+Each robot still sends an update at least once, because some peers may hear only this robot.
 """
 
 from __future__ import annotations
@@ -23,9 +22,9 @@ class _Item:
 
 class Dissemination:
     """
-    The news that a robot still tells: at most one piece about each robot.
+    Queue of updates to gossip, at most one per robot.
 
-    :ivar waiting: how many.
+    :ivar waiting: number of queued updates.
     """
 
     def __init__(self) -> None:
@@ -33,24 +32,24 @@ class Dissemination:
 
     @property
     def waiting(self) -> int:
-        """Return how many pieces are still to be told."""
+        """Return the number of queued updates."""
         return len(self._items)
 
     def add(self, claim: Claim) -> None:
-        """Tell this, in place of what was told of the same robot."""
-        # Behind the others: insertion order is the order among those that were sent as often.
+        """Queue a claim, replacing any earlier one about the same robot."""
+        # Reinsert at the end: insertion order breaks ties between equal send counts.
         self._items.pop(claim.robot, None)
         self._items[claim.robot] = _Item(claim)
 
     def forget(self, robot: str) -> None:
-        """Say nothing of a robot any more."""
+        """Remove the queued update about a robot."""
         self._items.pop(robot, None)
 
     def heard(self, claim: Claim, copies: int) -> None:
         """
-        Take note that somebody else said it, too.
+        Count a copy of the claim that another robot sent.
 
-        :param copies: after which it has been said often enough.
+        :param copies: number of copies after which the claim is dequeued.
         """
         item = self._items.get(claim.robot)
         if item is None or item.claim.order != claim.order or item.claim.accuser != claim.accuser:
@@ -61,7 +60,7 @@ class Dissemination:
 
     def take(self, count_max: int, copies: int) -> tuple[Claim, ...]:
         """
-        Return what to say now, what was said least often first.
+        Return the claims to send now, least often sent first.
 
         :param copies: as in `heard`.
         """

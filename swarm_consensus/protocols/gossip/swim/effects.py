@@ -1,4 +1,4 @@
-"""What one step of the membership wants done, as one immutable batch; the order does not matter."""
+"""The effects of one membership step, as an immutable, unordered batch."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from swarm_consensus.protocols.values import value
 @value
 class Send:
     """
-    One message.
+    A message to send.
 
-    :param to: robots that it is for, never this one; () for every robot.
+    :param to: recipients, never including this robot; () for all robots.
     """
 
     to: tuple[str, ...]
@@ -21,25 +21,25 @@ class Send:
 
 
 class News(IntEnum):
-    """What has happened to a robot, as seen from here."""
+    """Type of a locally observed membership event."""
 
-    JOINED = 1  # it was not known before
-    SUSPECTED = 2  # somebody does not reach it
-    REFUTED = 3  # it was suspected, and says that it is there
-    DIED = 4  # it was suspected, and has not answered
-    LEFT = 5  # it has said so itself
-    RETURNED = 6  # it was dead or had left, and is there
-    REBOOTED = 7  # a later boot of a robot that was there all the time
-    FORGOTTEN = 8  # it has been dead or away for so long that nothing is kept of it
+    JOINED = 1  # the robot was previously unknown
+    SUSPECTED = 2  # a peer cannot reach the robot
+    REFUTED = 3  # the robot refuted a suspicion
+    DIED = 4  # the suspicion timed out
+    LEFT = 5  # the robot announced that it is leaving
+    RETURNED = 6  # the robot is back after dying or leaving
+    REBOOTED = 7  # the robot rebooted without being declared dead
+    FORGOTTEN = 8  # the robot was gone so long that its entry was removed
 
 
 @value
 class MemberEvent:
     """
-    Something has happened to a robot.
+    A membership event for one robot.
 
-    :param incarnation: of the boot that it has happened to.
-    :param accuser: of SUSPECTED and DIED: who did not reach it.
+    :param incarnation: incarnation of the affected boot.
+    :param accuser: for SUSPECTED and DIED, the robot that could not reach it.
     """
 
     news: News
@@ -51,9 +51,9 @@ class MemberEvent:
 @value
 class Effects:
     """
-    One batch.
+    One batch of effects.
 
-    :param events: to tell, in order.
+    :param events: events to report, in order.
     """
 
     send: tuple[Send, ...] = ()

@@ -1,7 +1,7 @@
-"""The errors of the membership."""
+"""Exceptions of the membership protocol."""
 
 from __future__ import annotations
 
 
 class ConfigError(ValueError):
-    """Settings that contradict each other; the text says what to change."""
+    """The settings are inconsistent; the message says what to change."""

@@ -1,11 +1,10 @@
 """
-What is known of every robot, and which of two claims holds.
+The member table and the precedence rules for claims.
 
-Where claims differ the greater one holds (messages.py), whoever said it and in whatever order they
-come, but for one thing: that a robot is dead is only a suspicion to one that has itself heard it a
-moment ago, and to one that learns of it by comparing all that is known, as parts of a split swarm
-do when they meet. Each part has taken the other for dead; believing it would let robots that are
-there be reported dead once more, before they could refute. A suspicion gives them the time.
+The greater claim wins (messages.py), regardless of sender and order, with one exception. A DEAD
+claim counts only as a suspicion if this robot heard the member recently, or if the claim arrives in
+a full-state comparison, as when partitions reconnect. Each partition has declared the other dead,
+so accepting those claims would report live robots dead before they could refute.
 """
 
 from __future__ import annotations
@@ -25,12 +24,12 @@ LONG_AGO = -(2**62)
 @dataclass(slots=True)
 class Member:
     """
-    What is known of another robot.
+    The known state of another robot.
 
-    :ivar since: tick from which it has this state; LONG_AGO at the earliest.
-    :ivar heard_at: tick at which it was last known to live: heard here, or by a helper.
-    :ivar warned_at: tick at which it was last told what it is accused of.
-    :ivar suspicion: of a SUSPECT.
+    :ivar since: tick at which it entered this state; LONG_AGO at the earliest.
+    :ivar heard_at: tick at which it was last heard, directly or by a helper.
+    :ivar warned_at: tick at which it was last notified of an accusation.
+    :ivar suspicion: the active suspicion, in state SUSPECT.
     """
 
     robot: str
@@ -45,25 +44,25 @@ class Member:
 
     @property
     def version(self) -> tuple[int, int]:
-        """What only the robot itself makes greater."""
+        """The version, which only the robot itself increases."""
         return self.incarnation, self.refutations
 
     @property
     def order(self) -> tuple[int, int, int]:
-        """A claim that is greater holds in place of this."""
+        """Precedence key; a claim with a greater one replaces this state."""
         return self.incarnation, self.refutations, self.state
 
 
 class MemberTable:
     """
-    All robots that this one knows of, but itself.
+    All robots known to this one, excluding itself.
 
-    :ivar now: tick; kept by the caller.
-    :ivar watched: the neighbours, which are heard regularly; (): all robots in range are.
-    :ivar events: what has happened, until it is taken.
-    :ivar news: claims that are to be told to all, until they are taken.
-    :ivar dropped: counts claims that are not taken in, by the reason.
-    :ivar changes: counts up with each change of a state or a version.
+    :ivar now: current tick, maintained by the caller.
+    :ivar watched: neighbours that are heard regularly; () means all robots in range.
+    :ivar events: pending membership events.
+    :ivar news: pending claims to gossip.
+    :ivar dropped: number of rejected claims, by reason.
+    :ivar changes: incremented on each change of a state or version.
     """
 
     def __init__(self, config: SwimConfig) -> None:
@@ -79,10 +78,10 @@ class MemberTable:
         self.dropped: Counter[str] = Counter()
         self.changes = 0
 
-    # -- what is known --------------------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     def get(self, robot: str) -> Member | None:
-        """Return what is known of a robot."""
+        """Return a robot's entry, or None if it is unknown."""
         return self._members.get(robot)
 
     def __iter__(self) -> Iterator[Member]:
@@ -90,23 +89,23 @@ class MemberTable:
 
     @property
     def size(self) -> int:
-        """Return how many robots are there, this one and suspects included."""
+        """Return the number of present robots, including this one and suspects."""
         return self._there + 1
 
     @property
     def copies(self) -> int:
-        """Return how often news is to be sent."""
+        """Return how many times an update must be sent."""
         return self._config.copies(self.size)
 
     def fresh(self, member: Member) -> bool:
-        """Return whether a robot was heard a moment ago."""
+        """Return whether a robot was heard recently."""
         return self.now - member.heard_at < (self._config.fresh_ticks or self._config.probe_ticks)
 
     def claim(self, member: Member) -> Claim:
-        """Return what this robot says of another one."""
+        """Return this robot's claim about a member."""
         age_s = 0
         if not member.state.there:
-            # Rounded up: were it rounded down, two robots could remind each other for ever.
+            # Round up, or two robots could keep refreshing each other's entry forever.
             age_s = min(-((member.since - self.now) // self._config.ticks_per_second), AGE_S_MAX)
         return Claim(
             member.robot,
@@ -119,13 +118,13 @@ class MemberTable:
 
     @property
     def due(self) -> int | None:
-        """Return when the next suspect is to be declared dead; None: there is none."""
+        """Return the tick at which the next suspicion expires, or None if there is none."""
         return min((each.due for each in self._suspects.values()), default=None)
 
-    # -- what comes in --------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def admits(self, robot: str) -> bool:
-        """Return whether a robot may be a member; counts where it may not."""
+        """Return whether a robot may be a member; count a drop if not."""
         admitted = self._config.admitted
         if admitted is None or robot in admitted:
             return True
@@ -134,17 +133,17 @@ class MemberTable:
 
     def apply(self, claim: Claim, *, compared: bool = False) -> bool:
         """
-        Take in a claim about another robot.
+        Apply a claim about another robot.
 
-        :param compared: it came by comparing all that is known, and not as news.
-        :returns: whether it was news.
+        :param compared: whether the claim came from a full-state comparison rather than gossip.
+        :returns: whether the claim was new.
         """
         member = self._members.get(claim.robot)
         if member is not None and (
             claim.order < member.order
             or (claim.order == member.order and claim.state is not State.SUSPECT)
         ):
-            # Nearly all that is heard is known.
+            # Fast path: most received claims are already known.
             return False
         if not claim.robot or (claim.state in _ACCUSATIONS) != bool(claim.accuser):
             self.dropped['MALFORMED'] += 1
@@ -162,10 +161,10 @@ class MemberTable:
 
     def heard(self, robot: str, incarnation: int, at: int) -> Member | None:
         """
-        Take note that a robot was heard itself, which needs nobody's word.
+        Record that a robot was heard directly.
 
-        :param at: tick.
-        :returns: what is known of it; None where it is not, or where a later boot is known.
+        :param at: tick at which it was heard.
+        :returns: the robot's entry; None if it has none or a later boot is known.
         """
         member = self._members.get(robot)
         if member is None or incarnation > member.incarnation:
@@ -177,14 +176,14 @@ class MemberTable:
         return member
 
     def suspect(self, robot: str) -> None:
-        """Take note that a robot did not answer this one."""
+        """Suspect a robot that did not answer this robot's probe."""
         member = self._members.get(robot)
         if member is not None and member.state.there:
             version, own = member.version, self._config.robot
             self._accuse(member, Claim(robot, *version, State.SUSPECT, own), False)
 
     def pass_judgement(self) -> None:
-        """Declare dead who had its time to refute, and forget who is long gone."""
+        """Declare suspects dead once their suspicion has timed out."""
         for robot, suspicion in tuple(self._suspects.items()):
             if self.now >= suspicion.due:
                 member = self._members[robot]
@@ -192,19 +191,19 @@ class MemberTable:
                 self.news.append(self.claim(member))
 
     def forget_old(self) -> None:
-        """Forget who has been dead or away for long, but for those that are named."""
+        """Remove robots that died or left long ago, unless they are in `named`."""
         for member in tuple(self._members.values()):
             if self._is_old(member):
                 self._forget(member)
 
-    # -- how claims change what is known --------------------------------------------------------
+    # -- state transitions -------------------------------------------------------------------------
 
     def _meet(self, claim: Claim) -> bool:
         since = self.now - claim.age_s * self._config.ticks_per_second
         member = Member(claim.robot, claim.incarnation, claim.refutations, claim.state, since)
         if not claim.state.there:
-            # Nothing has happened while this robot was there, so nothing is told; but whoever says
-            # later that the robot lives is to be known for late.
+            # Emit no event, since this robot never saw it alive. Store the entry so that late ALIVE
+            # claims are recognized as stale.
             member.accuser = claim.accuser
             if self._is_old(member) or not self._make_room(member):
                 return False
@@ -224,7 +223,7 @@ class MemberTable:
         return True
 
     def _make_room(self, member: Member) -> bool:
-        """Return whether a robot finds room: who is gone makes room for who is there."""
+        """Return whether a member fits, evicting a departed robot for a present one."""
         if member.robot in self._named:
             return True
         others = [each for each in self._members.values() if each.robot not in self._named]
@@ -266,7 +265,7 @@ class MemberTable:
             self._tell(News.REFUTED, member)
 
     def _accuse(self, member: Member, claim: Claim, compared: bool) -> bool:
-        """Take in an accusation of the version that is known; it is no less than what is known."""
+        """Apply an accusation for the known version that is at least the known state."""
         if claim.state is State.DEAD and member.state.there and (compared or self._spared(member)):
             claim = Claim(claim.robot, *claim.version, State.SUSPECT, claim.accuser)
         if claim.state is State.SUSPECT:
@@ -281,10 +280,10 @@ class MemberTable:
         return True
 
     def _spared(self, member: Member) -> bool:
-        """Return whether news of a robot's death counts only as a suspicion."""
+        """Return whether a DEAD claim about this member counts only as a suspicion."""
         if self.fresh(member):
             return True
-        # Most robots are never fresh here, so they get the time to refute that a neighbour has.
+        # Most robots are never fresh here, so give them the same time to refute as a neighbour.
         recent = member.state is State.ALIVE or self.now - member.since < self._config.fresh_ticks
         return bool(self.watched) and recent
 
@@ -295,7 +294,7 @@ class MemberTable:
         self._tell(News.SUSPECTED, member)
 
     def _end(self, member: Member, state: State, accuser: str, since: int) -> None:
-        """Let a robot be gone."""
+        """Mark a robot as DEAD or LEFT."""
         self._suspects.pop(member.robot, None)
         member.suspicion = None
         if member.state.there:

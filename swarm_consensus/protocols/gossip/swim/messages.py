@@ -1,9 +1,9 @@
 """
-What robots say to each other about who is there.
+Messages of the membership protocol.
 
-What is known of a robot is a *claim*. Claims about one robot are ordered by its incarnation (which
-boot it is), by how often that boot has refuted what was said of it, and by the state; the greatest
-holds. So it does not matter in which order claims come, or how often (SWIM, 4.2).
+A *claim* describes a robot's state. Claims about one robot are ordered by incarnation (its boot),
+then by that boot's number of refutations, then by state; the greatest wins. The order and
+duplication of claims are therefore irrelevant (SWIM, 4.2).
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import Annotated
 from swarm_consensus.protocols.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.protocols.values import value
 
-# A robot refutes at most once in a round trip; nobody comes near it in a life.
+# A robot refutes at most once per round trip, so this limit is never reached in practice.
 REFUTATIONS_MAX = 2**32 - 1
 AGE_S_MAX = 2**31 - 1
 CLAIMS_MAX = 64
@@ -25,9 +25,9 @@ _NUMBER = Bounds(maximum=2**63 - 1)
 
 class State(IntEnum):
     """
-    What is said of a robot; the numbers are on the wire, and the later one counts for more.
+    Claimed state of a robot; the values are on the wire, and higher ones take precedence.
 
-    LEFT counts for more than DEAD: it is the robot's own word, and may be heard late.
+    LEFT overrides DEAD because it comes from the robot itself and may arrive late.
     """
 
     ALIVE = 1
@@ -44,13 +44,13 @@ class State(IntEnum):
 @value
 class Claim:
     """
-    What is said of a robot.
+    A claim about a robot's state.
 
-    :param incarnation: of its boot.
-    :param refutations: of this boot; only the robot itself counts up.
-    :param accuser: robot that did not reach it, of SUSPECT and DEAD; else ''.
-    :param age_s: for how long it has been DEAD or LEFT, in seconds, rounded up, so that all
-        forget it at about the same time.
+    :param incarnation: incarnation of the robot's boot.
+    :param refutations: number of refutations in this boot; only the robot itself increments it.
+    :param accuser: for SUSPECT and DEAD, the robot that could not reach it; otherwise ''.
+    :param age_s: time spent as DEAD or LEFT in seconds, rounded up, so that all robots forget it at
+        about the same time.
     """
 
     robot: str
@@ -62,18 +62,18 @@ class Claim:
 
     @property
     def version(self) -> tuple[int, int]:
-        """What only the robot itself makes greater."""
+        """The version, which only the robot itself increases."""
         return self.incarnation, self.refutations
 
     @property
     def order(self) -> tuple[int, int, int]:
-        """The greatest of all claims about a robot holds."""
+        """Precedence key; the greatest claim about a robot wins."""
         return self.incarnation, self.refutations, self.state
 
 
 @value
 class Ping:
-    """Asks whoever receives it for an `Ack` with the same number."""
+    """Request for an `Ack` with the same number."""
 
     number: Annotated[int, _NUMBER]
 
@@ -81,9 +81,9 @@ class Ping:
 @value
 class Ack:
     """
-    A robot lives: the sender itself, or another one that the sender was asked to ping.
+    Confirmation that the sender, or a robot it was asked to ping, is alive.
 
-    :param number: of the ping, or of the request.
+    :param number: number of the Ping or PingRequest.
     """
 
     number: Annotated[int, _NUMBER]
@@ -92,7 +92,7 @@ class Ack:
 
 @value
 class PingRequest:
-    """Asks for a ping of robots that did not answer the sender (SWIM, 3.1: ping-req)."""
+    """Request to ping robots that did not answer the sender (SWIM, 3.1: ping-req)."""
 
     number: Annotated[int, _NUMBER]
     robots: Annotated[tuple[str, ...], Bounds(length_max=TARGETS_MAX)]
@@ -101,9 +101,9 @@ class PingRequest:
 @value
 class Nack:
     """
-    The robots did not answer the sender either.
+    Report that the robots did not answer the helper either.
 
-    So whoever asked knows that it is heard itself (Lifeguard, IV.A).
+    It shows the requester that its own connectivity works (Lifeguard, IV.A).
     """
 
     number: Annotated[int, _NUMBER]
@@ -112,7 +112,7 @@ class Nack:
 
 @value
 class Gossip:
-    """News, for all; or for the one robot that they are about, so that it may refute them."""
+    """Updates for all robots, or for an accused robot so that it can refute them."""
 
     claims: Annotated[tuple[Claim, ...], Bounds(length_max=CLAIMS_MAX)]
 
@@ -120,7 +120,7 @@ class Gossip:
 @value
 class Digest:
     """
-    Compares what two robots know.
+    Request to compare membership state.
 
     :param digest: hash of all claims of the sender.
     """
@@ -131,11 +131,11 @@ class Digest:
 @value
 class Roll:
     """
-    What the sender knows of the robots whose names are above `after` and not above `until`.
+    The sender's claims about robots with `after` < name <= `until`.
 
-    :param until: '': no end.
-    :param reply: the receiver is to tell what it knows better. Where it is not asked for, only what
-        the receiver does not know is in here.
+    :param until: inclusive upper bound; '' for no bound.
+    :param reply: whether the receiver must respond with its newer claims. If False, the page holds
+        only claims that the receiver lacks.
     """
 
     after: str

@@ -1,12 +1,11 @@
 """
-Probes: in each round one robot is asked whether it lives, and others help (SWIM, 3.1 and 4.3).
+Failure detection by direct and indirect probes, one robot per round (SWIM, 3.1 and 4.3).
 
-Robots are asked in turn, in an order that is shuffled anew each time round, so each one is asked
-within two times round at the latest. What comes back, or does not, also tells how well this robot
-is itself (awareness.py).
+Robots are probed round-robin, reshuffled on each pass, so each is probed within two passes. The
+responses also update this robot's local health (awareness.py).
 
-A robot that has neighbours asks only these. When several of them fail together, robots may have
-died with all their neighbours, so it asks every member once.
+A robot with neighbours probes only those. If several fail together, it probes every member once,
+because other robots may have died along with all their neighbours.
 """
 
 from __future__ import annotations
@@ -35,12 +34,12 @@ NUMBER_BITS = 30
 @dataclass(slots=True)
 class _Round:
     """
-    A round under way.
+    A probe round in progress.
 
     :ivar missing: robots that have not answered.
-    :ivar asked: that were asked in it.
-    :ivar helpers: that were asked to help, each with whether anything came back.
-    :ivar refusals: helpers that did not reach who is missing either.
+    :ivar asked: robots probed in this round.
+    :ivar helpers: robots asked for indirect probes, each with whether it responded.
+    :ivar refusals: helpers that could not reach the missing robots either.
     """
 
     number: int
@@ -65,13 +64,13 @@ class _Relay:
 
 class Probes:
     """
-    The probes of one robot, and the help that it gives others.
+    One robot's probes, including indirect ones for other robots.
 
-    :ivar send: what is to be sent, until it is taken.
-    :ivar accused: suspects and dead that were asked, until they are taken: they are to be told.
+    :ivar send: queued outgoing messages.
+    :ivar accused: probed suspects and dead robots that have yet to be notified.
     :ivar hubs: preferred helpers.
-    :ivar doubted: robots to ask once although they are no neighbours.
-    :ivar dropped: counts answers that nobody asked for, and requests that are too many.
+    :ivar doubted: robots to probe once even though they are not neighbours.
+    :ivar dropped: number of unsolicited responses and excess requests.
     """
 
     def __init__(
@@ -87,9 +86,9 @@ class Probes:
         self._failed: set[str] = set()
         self._round: _Round | None = None
         self._relays: dict[int, _Relay] = {}
-        # Not from 1, so that an answer to an earlier boot is none to this one.
+        # Start at a random number, so that responses meant for an earlier boot do not match.
         self._number = random.getrandbits(NUMBER_BITS)
-        # Robots that start together are not to ask together.
+        # Add jitter, so that robots that start together do not probe together.
         self._round_at = table.now + 1 + random.randrange(config.probe_ticks)
         self._reconnect_at = table.now + 1 + random.randrange(config.reconnect_ticks)
         self.hubs: Collection[str] = ()
@@ -100,7 +99,7 @@ class Probes:
 
     @property
     def due(self) -> int:
-        """Return the tick at which time alone makes something happen."""
+        """Return the tick at which the next timer fires."""
         due = min(self._round_at, self._reconnect_at)
         current = self._round
         if current is not None:
@@ -108,7 +107,7 @@ class Probes:
         return min([due, *(relay.nack_at for relay in self._relays.values())])
 
     def met(self, robot: str) -> None:
-        """Put a new robot into the turn, at a random place (SWIM, 4.3)."""
+        """Insert a new robot at a random position in the probe order (SWIM, 4.3)."""
         place = self._random.randrange(len(self._order) + 1)
         self._order.insert(place, robot)
         if place < self._place:
@@ -117,7 +116,7 @@ class Probes:
     # -- time -----------------------------------------------------------------------------------
 
     def step(self) -> None:
-        """Do what is due."""
+        """Run the timers that are due."""
         now = self._table.now
         for number, relay in tuple(self._relays.items()):
             if now >= relay.nack_at:
@@ -144,7 +143,7 @@ class Probes:
         if not targets:
             self._failed.clear()
             if table.size > 1:
-                # All were heard a moment ago.
+                # All members were heard recently.
                 self._awareness.note(-1)
             return
         self._number += 1
@@ -156,7 +155,7 @@ class Probes:
         self.accused += [member for member in targets if member.state is not State.ALIVE]
 
     def _targets(self) -> list[Member]:
-        """Return whom to ask in this round, by turn."""
+        """Return the members to probe in this round."""
         table, fresh_ticks = self._table, self._config.fresh_ticks
         wanted = {
             member.robot: member
@@ -200,7 +199,7 @@ class Probes:
             self._post(tuple(helpers), PingRequest(current.number, tuple(current.missing)))
 
     def _end_round(self, current: _Round) -> None:
-        """Suspect who has not answered; where helpers are silent, too, this robot may be ill."""
+        """Suspect unresponsive robots; silent helpers also degrade the local health."""
         self._round = None
         if not current.missing:
             self._failed.clear()
@@ -217,10 +216,10 @@ class Probes:
 
     def _reconnect(self) -> None:
         """
-        Ask a robot that is dead whether it is back, now and then.
+        Occasionally probe a dead robot to see whether it is back.
 
-        Else two parts of a swarm that was split would never hear of each other again, as nobody
-        asks the dead. All robots together ask each of them about once in the time.
+        Dead robots are not otherwise probed, so partitions would never reconnect. The swarm as a
+        whole probes each one about once per interval.
         """
         config, table = self._config, self._table
         self._reconnect_at = table.now + config.reconnect_ticks
@@ -234,7 +233,7 @@ class Probes:
     # -- messages -------------------------------------------------------------------------------
 
     def pinged(self, sender: str, ping: Ping) -> None:
-        """Answer."""
+        """Answer a ping with an Ack."""
         self._post((sender,), Ack(ping.number, self._config.robot))
 
     def asked(self, sender: str, request: PingRequest) -> None:
@@ -252,7 +251,7 @@ class Probes:
         self._post(tuple(robots), Ping(self._number))
 
     def acked(self, sender: str, ack: Ack) -> None:
-        """Take note that a robot lives, if it was asked for."""
+        """Process an Ack for a pending direct or indirect probe."""
         current = self._round
         if current is not None and ack.number == current.number and ack.robot in current.asked:
             if sender in current.helpers:
@@ -270,7 +269,7 @@ class Probes:
             return
         relay = self._relays.get(ack.number)
         if relay is None or ack.robot != sender or sender not in relay.missing:
-            # Of a dead robot that is back, or late.
+            # The Ack is late, or comes from a dead robot that has returned.
             self.dropped['UNASKED'] += 1
             return
         del relay.missing[sender]
@@ -279,7 +278,7 @@ class Probes:
         self._post((relay.origin,), Ack(relay.number, sender))
 
     def nacked(self, sender: str, nack: Nack) -> None:
-        """Take note that a helper is heard, whatever it could do."""
+        """Record that a helper responded but could not reach the target."""
         current = self._round
         if current is None or nack.number != current.number or sender not in current.helpers:
             self.dropped['UNASKED'] += 1
@@ -287,7 +286,7 @@ class Probes:
         current.helpers[sender] = True
         current.refusals.add(sender)
         if len(current.refusals) == len(current.helpers):
-            # Nobody is left from whom to expect better.
+            # All helpers have failed, so end the round early.
             self._end_round(current)
 
     def _post(self, to: Sequence[str], message: Ping | Ack | PingRequest | Nack) -> None:

@@ -1,8 +1,8 @@
 """
-How long a suspect has to refute: less, the more robots do not reach it (Lifeguard, IV.B).
+Suspicion timeout, which shrinks as more robots confirm it (Lifeguard, IV.B).
 
-One accuser may be the one that is ill. Each further one that comes by itself to the same finding
-makes the suspicion firmer, and after `wanted` of them the wait is the shortest.
+A single accuser may itself be unhealthy. Each independent confirmation shortens the timeout, which
+reaches its minimum after `wanted` of them.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ import math
 
 def timeout_ticks(confirmations: int, wanted: int, shortest: int, longest: int) -> int:
     """
-    Return the whole wait, in ticks from its beginning, rounded down.
+    Return the total suspicion timeout in ticks, rounded down.
 
-    :param confirmations: accusers beside the first.
-    :param wanted: confirmations that make it the shortest; 0: it is, from the beginning.
+    :param confirmations: number of accusers other than the first.
+    :param wanted: confirmations needed to reach the minimum; 0 always gives the minimum.
     """
     if wanted < 1:
         return shortest
@@ -25,10 +25,10 @@ def timeout_ticks(confirmations: int, wanted: int, shortest: int, longest: int) 
 
 class Suspicion:
     """
-    The suspicion of one robot.
+    An active suspicion of one robot.
 
-    :param accuser: the first one.
-    :param began: tick.
+    :param accuser: the first accuser.
+    :param began: tick at which the suspicion started.
     """
 
     def __init__(self, accuser: str, began: int, wanted: int, shortest: int, longest: int) -> None:
@@ -40,11 +40,11 @@ class Suspicion:
 
     @property
     def confirmations(self) -> int:
-        """Return how many accusers there are beside the first."""
+        """Return the number of accusers other than the first."""
         return len(self._accusers) - 1
 
     def confirm(self, accuser: str) -> bool:
-        """Take note of an accuser; returns whether it is news, and still wanted."""
+        """Add an accuser; return whether it is new and still needed."""
         if self.confirmations >= self._wanted or accuser in self._accusers:
             return False
         self._accusers.add(accuser)

@@ -1,4 +1,4 @@
-"""The membership at one robot: its own part in it, and everything put together."""
+"""One robot's SWIM state machine, which combines the other modules."""
 
 from __future__ import annotations
 
@@ -27,16 +27,16 @@ from swarm_consensus.protocols.gossip.swim.messages import (
 from swarm_consensus.protocols.gossip.swim.probes import Probes
 from swarm_consensus.protocols.values import value
 
-# How often a robot that was cut off asks about those that it accused meanwhile.
+# Number of times a robot rechecks the peers it accused while it was partitioned.
 RECHECKS = 5
 
 
 @value
 class MemberView:
     """
-    What is known of another robot, to look at.
+    Read-only view of another robot's state.
 
-    :param heard_ticks: since it was last known to live; -1: never.
+    :param heard_ticks: ticks since it was last known to be alive; -1 if never.
     """
 
     robot: str
@@ -48,10 +48,9 @@ class MemberView:
 
 class Swim:
     """
-    The membership of one robot. Until `leave` it is alive, and says so to whoever doubts it.
+    One robot's membership state. It refutes all suspicions until `leave` is called.
 
-    :param config: settings.
-    :param random: its stream must differ from robot to robot and from boot to boot.
+    :param random: random source; its sequence must differ between robots and between boots.
     :ivar throttled: set by the caller; delays gossip, and warns only accused neighbours.
     """
 
@@ -66,10 +65,10 @@ class Swim:
         self.throttled = False
         self._direct = False
         self._audience: tuple[str, ...] = ()
-        # Robots that this one has accused, and news about them that all robots are to get.
+        # Robots that this one has accused, and claims about them to broadcast to all robots.
         self._accused: set[str] = set()
         self._for_all: dict[str, Claim] = {}
-        # Robots that it accused while it heard nobody, with the rechecks that are left.
+        # Robots accused while no peer was reachable, with the remaining rechecks.
         self._unconfirmed: dict[str, int] = {}
         self._recheck_at = 0
         self._refutations = 0
@@ -81,10 +80,10 @@ class Swim:
         self._dropped: Counter[str] = Counter()
         self._news.add(self._own(State.ALIVE))
 
-    # -- what is known --------------------------------------------------------------------------
+    # -- queries -----------------------------------------------------------------------------------
 
     def members(self) -> tuple[MemberView, ...]:
-        """Return what is known of all other robots, by name."""
+        """Return the state of all other robots, sorted by name."""
         now = self._table.now
         return tuple(
             MemberView(
@@ -98,7 +97,7 @@ class Swim:
         )
 
     def state(self, robot: str) -> State | None:
-        """Return how a robot is; None: it is not known."""
+        """Return a robot's state, or None if it is unknown."""
         if robot == self._config.robot:
             return State.LEFT if self._left else State.ALIVE
         member = self._table.get(robot)
@@ -106,33 +105,33 @@ class Swim:
 
     @property
     def changes(self) -> int:
-        """Return a number that grows whenever something of `members` but the time changes."""
+        """Return a counter that increases whenever `members` changes, ignoring times."""
         return self._table.changes
 
     @property
     def refutations(self) -> int:
-        """Return how often this boot had to say that it is there."""
+        """Return the number of refutations in this boot."""
         return self._refutations
 
     @property
     def health(self) -> int:
-        """Return how ill this robot is: 0 for well, each point stretches its waits by one."""
+        """Return the health score: 0 if healthy; each point adds 1 to the timeout multiplier."""
         return self._awareness.score
 
     @property
     def waiting(self) -> int:
-        """Return how many pieces of news are still to be told."""
+        """Return the number of updates waiting to be gossiped."""
         return self._news.waiting
 
     @property
     def dropped(self) -> Counter[str]:
-        """Return how many messages and claims were not taken in, by the reason."""
+        """Return the number of rejected messages and claims, by reason."""
         return self._dropped + self._table.dropped + self._probes.dropped
 
     # -- time -----------------------------------------------------------------------------------
 
     def pass_time(self, ticks: int) -> None:
-        """Let ticks pass at once, and do what is due then."""
+        """Advance time by `ticks` and run the timers that are due."""
         if self._left:
             return
         self._table.now += ticks
@@ -143,14 +142,14 @@ class Swim:
 
     def stalled(self) -> None:
         """
-        Hear that this robot did nothing for a while, as its processor was taken from it.
+        Report that this robot stalled because it got no processor time.
 
-        Whatever did not answer meanwhile may have done so. The time is not to be passed.
+        Responses may have been missed meanwhile, so do not pass the stalled time to `pass_time`.
         """
         self._awareness.note(1)
 
     def idle_ticks(self) -> int:
-        """Return after how many ticks, at least 1, time alone could make something happen."""
+        """Return the number of ticks (at least 1) until a timer could fire."""
         if self._left:
             return self._config.probe_ticks
         due = min(self._probes.due, self._comparing.due)
@@ -160,7 +159,7 @@ class Swim:
             due = min(due, self._table.due)
         return max(1, due - self._table.now)
 
-    # -- what comes in --------------------------------------------------------------------------
+    # -- input -------------------------------------------------------------------------------------
 
     def set_neighbours(
         self,
@@ -172,7 +171,7 @@ class Swim:
         """
         Limit probes and gossip to a few robots.
 
-        An accuser still tells all robots of its accusation, and of how it ends.
+        An accuser still broadcasts its accusation and the outcome to all robots.
 
         :param direct: other robots may have such limits, and so cannot check an accusation.
         :param watched: robots to probe when they are silent; (): all.
@@ -184,15 +183,15 @@ class Swim:
 
     def heard(self, robot: str, incarnation: int, ago_ticks: int = 0) -> None:
         """
-        Take note that something of a robot was heard, whatever it was.
+        Record that any message was received from a robot.
 
-        :param incarnation: of the boot that said it.
-        :param ago_ticks: when.
+        :param incarnation: incarnation of the sender's boot.
+        :param ago_ticks: ticks since the message arrived.
         """
         self.heard_all([(robot, incarnation, ago_ticks)])
 
     def heard_all(self, heard: Iterable[tuple[str, int, int]]) -> None:
-        """Take note likewise of several: (robot, incarnation, ago_ticks) of each."""
+        """Call `heard` for each (robot, incarnation, ago_ticks)."""
         if self._left:
             return
         for robot, incarnation, ago_ticks in heard:
@@ -202,10 +201,10 @@ class Swim:
 
     def receive(self, sender: str, incarnation: int, message: Message) -> None:
         """
-        Take in a message. Never raises for what is in it: counts and drops.
+        Process a message. Invalid messages are counted and dropped, never raised.
 
-        :param sender: as the header of the frame says it, and where there are keys, its signature.
-        :param incarnation: of the boot of the sender, from there as well.
+        :param sender: sender from the frame header, verified by its signature if keys are used.
+        :param incarnation: sender's incarnation, also from the frame header.
         """
         if self._left or sender == self._config.robot or not self._table.admits(sender):
             return
@@ -231,16 +230,16 @@ class Swim:
 
     def leave(self) -> None:
         """
-        Leave the swarm for good; the next effects say so to all.
+        Leave the swarm permanently; the next effects announce it to all robots.
 
-        They are to be sent a few times, as nobody can ask again.
+        The caller should send them several times, because peers cannot request them again.
         """
         if not self._left:
             self._left = True
             self._sends = [Send((), Gossip((self._own(State.LEFT),)))]
 
     def take_effects(self) -> Effects | None:
-        """Return what is to be done since the last time; None: nothing."""
+        """Return the effects queued since the last call, or None."""
         events = self._table.events
         sends, self._sends = self._sends, []
         if not sends and not events:
@@ -253,16 +252,16 @@ class Swim:
         member = self._table.heard(robot, incarnation, at)
         if self._unconfirmed and self._table.now >= self._recheck_at:
             self._recheck(robot)
-        # Late frames of one that has left are no wonder, and nobody is there to be told.
+        # Do not warn a robot that has left; late frames from it are expected.
         if member is not None and member.state in (State.SUSPECT, State.DEAD):
             if self._config.buddy or member.state is State.DEAD:
                 self._warn(member)
 
     def _recheck(self, peer: str) -> None:
-        """Ask a peer about the robots that this one accused while it was cut off."""
+        """Ask a peer about the robots that this one accused while it was partitioned."""
         self._recheck_at = self._table.now + self._config.probe_ticks
         self._unconfirmed = {robot: left - 1 for robot, left in self._unconfirmed.items() if left}
-        # No table has this digest, so the peer answers with all that it knows.
+        # No table has this digest, so the peer responds with its full state.
         self._sends.append(Send((peer,), Digest(0)))
 
     # -- claims ---------------------------------------------------------------------------------
@@ -283,7 +282,8 @@ class Swim:
             del self._unconfirmed[claim.robot]
             self._table.renew(member, claim)
         elif compared and self._audience and claim.accuser and member and alive:
-            # A robot that was cut off accuses everybody: check it, and let the accused refute it.
+            # A partitioned robot accuses all its peers, so verify the claim and let the accused
+            # refute it.
             if claim.order > member.order:
                 self._probes.doubted.add(claim.robot)
                 if not self.throttled:
@@ -292,41 +292,41 @@ class Swim:
             self._news.heard(claim, self._table.copies)
 
     def _is_withdrawn(self, member: Member, claim: Claim) -> bool:
-        """Return whether a peer's claim outweighs an accusation that nobody else has heard."""
+        """Return whether a peer's claim overrides an accusation that no peer has received."""
         accused = member.robot in self._unconfirmed and member.accuser == self._config.robot
         return accused and claim.state is State.ALIVE and claim.version == member.version
 
     def _answer(self, claim: Claim) -> None:
-        """Refute what is said of this robot (SWIM, 4.2), unless it is of an earlier boot."""
+        """Refute a claim about this robot (SWIM, 4.2), unless it is for an earlier boot."""
         own = self._own(State.ALIVE)
         if claim.incarnation > own.incarnation or claim.refutations == REFUTATIONS_MAX:
-            # Only this robot makes these greater, so whoever said it first has made it up.
+            # Only this robot increases these values, so the claim is forged.
             self._dropped['FALSE'] += 1
             return
         if claim.order <= own.order:
             if claim.order == own.order:
                 self._news.heard(claim, self._table.copies)
             elif claim.state is not State.ALIVE:
-                # The answer that was given has not reached the accuser.
+                # The earlier refutation has not reached the accuser.
                 self._announce(own)
             return
         if claim.state is not State.ALIVE:
-            # Whoever is suspected was too slow to answer (Lifeguard, IV.A).
+            # Being suspected suggests that this robot responded too slowly (Lifeguard, IV.A).
             self._awareness.note(1)
         self._refutations = claim.refutations + 1
         self._announce(self._own(State.ALIVE))
 
     def _announce(self, claim: Claim) -> None:
-        """Tell all at once, and then as often as all news."""
+        """Gossip a claim immediately, and then as often as any other update."""
         self._news.add(claim)
         self._gossip_at = self._table.now
 
     def _warn(self, member: Member) -> None:
         """
-        Tell a robot what it is accused of, so that it refutes at once (Lifeguard, IV.C).
+        Notify a robot of its accusation, so that it can refute promptly (Lifeguard, IV.C).
 
-        It may be one that was declared dead, too, and that all the world hears: it would be dead
-        for ever, if nobody told it.
+        This includes a robot that was declared dead but is still heard, which would otherwise stay
+        dead forever.
         """
         now = self._table.now
         if self.throttled and self._audience and member.robot not in self._audience:
@@ -335,10 +335,10 @@ class Swim:
             member.warned_at = now
             self._sends.append(Send((member.robot,), Gossip((self._table.claim(member),))))
 
-    # -- putting together -----------------------------------------------------------------------
+    # -- output ------------------------------------------------------------------------------------
 
     def _settle(self) -> None:
-        """Collect what the parts want told and sent, and send news with it, or when it is time."""
+        """Collect the components' output, and send gossip with it or when it is due."""
         table, now = self._table, self._table.now
         if len(table.events) > self._events_seen:
             for event in table.events[self._events_seen :]:
@@ -367,7 +367,7 @@ class Swim:
                 self._accused.remove(claim.robot)
                 self._for_all[claim.robot] = claim
             if not self._news.waiting:
-                # Others have heard it, too; some will have told it by then.
+                # Delay the gossip: peers received this too, and some will have sent it by then.
                 self._gossip_at = now + 1 + self._random.randrange(self._config.gossip_ticks)
             self._news.add(claim)
         table.news.clear()
@@ -392,7 +392,7 @@ class Swim:
                 self._sends.append(Send((), Gossip(claims[first : first + PAGE])))
 
     def _is_unconfirmed(self, claim: Claim) -> bool:
-        """Return whether an accusation may only show that this robot is cut off."""
+        """Return whether an accusation may only mean that this robot is partitioned."""
         if claim.accuser != self._config.robot:
             self._unconfirmed.pop(claim.robot, None)
         elif not any(map(self._table.fresh, self._table)):

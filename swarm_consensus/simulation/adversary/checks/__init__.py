@@ -1,7 +1,7 @@
 """
-What the agreement promises, one file a promise; apart from what they check.
+Checks of the agreement's guarantees, one per file, independent of the code under test.
 
-They are told by arena.py what honest robots put in, say and end with, and raise InvariantBroken.
+arena.py passes them the inputs, messages and results of honest robots; they raise InvariantBroken.
 """
 
 from swarm_consensus.simulation.adversary.checks.agreement import Agreement

@@ -1,4 +1,4 @@
-"""Agreement: all honest robots end an epoch with the same vector, before and after a reboot."""
+"""Agreement: all honest robots finish an epoch with the same vector, even across reboots."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from swarm_consensus.simulation.adversary.checks.check import Check, Swarm, Vect
 
 
 class Agreement(Check):
-    """Remembers the first vector of each epoch."""
+    """Check that compares each vector with the first one of its epoch."""
 
     name = 'agreement'
 
@@ -15,7 +15,7 @@ class Agreement(Check):
         self._first: dict[int, tuple[int, Vector]] = {}
 
     def settled(self, robot: int, epoch: int, vector: Vector) -> None:
-        """Compare with what came out at others."""
+        """Compare the vector with the results of the other robots."""
         first, expected = self._first.setdefault(epoch, (robot, vector))
         if vector != expected:
             differs = [

@@ -1,4 +1,4 @@
-"""What a check is told, and what it may use."""
+"""Base class of the checks, and the swarm data available to them."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ Vector = tuple[bytes | None, ...]
 @value
 class Swarm:
     """
-    What a check knows of the swarm.
+    The swarm properties available to a check.
 
-    :param robots: n.
-    :param faults: f.
+    :param robots: number of robots, n.
+    :param faults: number of tolerated faults, f.
     :param honest: robots that follow the protocol.
-    :param common: whether the coin is a common one.
+    :param common: whether a common coin is used.
     """
 
     robots: int
@@ -29,7 +29,7 @@ class Swarm:
 
 
 class Check:
-    """A promise; this one asks nothing."""
+    """Base class of the checks; its hooks do nothing."""
 
     name = ''
 
@@ -37,26 +37,26 @@ class Check:
         self.swarm = swarm
 
     def broken(self, text: str) -> NoReturn:
-        """Say that the promise is broken."""
+        """Raise InvariantBroken for this check."""
         raise InvariantBroken(self.name, text)
 
     def put_in(self, robot: int, epoch: int, value: bytes) -> None:
-        """Hear what an honest robot puts in, as soon as that is durable."""
+        """Handle the input of an honest robot, as soon as it is durable."""
 
     def wrote(self, robot: int, statement: Statement, held: dict[int, bytes]) -> None:
-        """Hear that an honest robot has written what it is about to say."""
+        """Handle a statement that an honest robot persisted before sending it."""
 
     def said(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
-        """Hear a message leave an honest robot."""
+        """Handle a message sent by an honest robot."""
 
     def accused(self, robot: int, by: int) -> None:
-        """Hear that an honest robot calls another one a liar."""
+        """Handle an honest robot accusing another robot of lying."""
 
     def settled(self, robot: int, epoch: int, vector: Vector) -> None:
-        """Hear that an epoch is over at an honest robot; again after each of its reboots."""
+        """Handle an honest robot finishing an epoch; called again after each reboot."""
 
     def moved(self, steps: int, rounds: int) -> None:
-        """Hear how many steps there were, and how many rounds the longest agreement took."""
+        """Handle the step count and the round count of the longest agreement."""
 
     def stuck(self, robots: list[int], epoch: int) -> None:
-        """Hear that nothing is in flight, and that some robots wait in an epoch nevertheless."""
+        """Handle robots still waiting in an epoch although nothing is in flight."""

@@ -1,8 +1,9 @@
 """
 No honest robot is ever caught contradicting itself.
 
-Held in two ways: no robot calls an honest one a liar, and all that leaves a robot in all its boots
-is compared here, slot by slot, with a table of what may be said twice that is not the protocol's.
+This is checked in two ways: no robot accuses an honest one, and all messages of a robot, across
+reboots, are compared slot by slot. The table of slots that allow several values is independent of
+the protocol's.
 """
 
 from __future__ import annotations
@@ -10,12 +11,12 @@ from __future__ import annotations
 from swarm_consensus.protocols.agreement.messages import InstanceMessage, Piece, Statement
 from swarm_consensus.simulation.adversary.checks.check import Check, Swarm
 
-# SUPPORT and SUPPORT_GRADE; all else is said once.
+# SUPPORT and SUPPORT_GRADE; all other kinds allow only one value.
 _WITH_SEVERAL_VALUES = frozenset({1, 4})
 
 
 class Consistency(Check):
-    """Remembers what fills each slot."""
+    """Check that records the content of each slot."""
 
     name = 'consistency'
 
@@ -24,12 +25,12 @@ class Consistency(Check):
         self._slots: dict[tuple[object, ...], object] = {}
 
     def accused(self, robot: int, by: int) -> None:
-        """Hold that the accused robot is a liar indeed."""
+        """Check that the accused robot really is a liar."""
         if robot in self.swarm.honest:
             self.broken(f'robot {by} calls the honest robot {robot} a liar')
 
     def said(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
-        """Compare with what was said before."""
+        """Compare the message with the robot's earlier ones."""
         if isinstance(message, Piece):
             if message.proposer == robot:
                 value = message.size, message.digests

@@ -1,4 +1,4 @@
-"""Custody: no echo leaves a robot before the value that it promises to hold is on its disk."""
+"""Custody: a robot sends an echo only after the echoed value is on its disk."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from swarm_consensus.simulation.adversary.checks.check import Check, Swarm
 
 
 class Custody(Check):
-    """Remembers for which echoes a value was written."""
+    """Check that tracks which values each robot has persisted."""
 
     name = 'custody'
 
@@ -16,11 +16,11 @@ class Custody(Check):
         self._held: set[tuple[int, int, int]] = set()
 
     def wrote(self, robot: int, statement: Statement, held: dict[int, bytes]) -> None:
-        """Remember the values."""
+        """Record the persisted values."""
         self._held.update((robot, statement.epoch, proposer) for proposer in held)
 
     def said(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
-        """Look for the value of each echo."""
+        """Check that the value of each echo was persisted."""
         if isinstance(message, Statement):
             for proposer, _ in message.echoes:
                 if (robot, message.epoch, proposer) not in self._held:

@@ -1,10 +1,10 @@
 """
-Totality: every honest robot ends every epoch.
+Totality: every honest robot finishes every epoch.
 
-Nothing may be left in flight while a robot waits. With a common coin the number of rounds is small
-against every adversary: of 40 coins one shows what ends an agreement but once in 2^40 times. Local
-coins may take long against an adversary that knows them, so they are held to end soon once it is
-tired.
+A robot must not be left waiting with nothing in flight. With a common coin, the number of rounds is
+small against any adversary: 40 tosses fail to end an agreement with probability 2^-40. Local coins
+may take long against an adversary that knows them, so they only have to finish soon after the
+adversary becomes `tired`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ STEPS_PER_CUBE = 2_000
 
 
 class Totality(Check):
-    """Counts."""
+    """Check that bounds the number of rounds and steps."""
 
     name = 'totality'
 
@@ -27,12 +27,12 @@ class Totality(Check):
         self._steps_max = STEPS_PER_CUBE * swarm.robots**3
 
     def moved(self, steps: int, rounds: int) -> None:
-        """Hold the bounds."""
+        """Check the round and step limits."""
         if self.swarm.common and rounds > ROUNDS_MAX:
             self.broken(f'an agreement is in round {rounds}')
         if steps > self._steps_max:
             self.broken(f'after {steps} steps and {rounds} rounds there is no end')
 
     def stuck(self, robots: list[int], epoch: int) -> None:
-        """Nobody may wait for what will never come."""
+        """Fail because the robots are deadlocked."""
         self.broken(f'robots {robots} wait in epoch {epoch}, and nothing is in flight')

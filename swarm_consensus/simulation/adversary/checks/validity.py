@@ -1,4 +1,4 @@
-"""Validity: enough inputs are in, enough of them honest, and those are what was put in."""
+"""Validity: the result has enough inputs, enough are honest, and those are unaltered."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from swarm_consensus.simulation.adversary.checks.check import Check, Swarm, Vect
 
 
 class Validity(Check):
-    """Remembers what honest robots put in."""
+    """Check that records the inputs of honest robots."""
 
     name = 'validity'
 
@@ -15,13 +15,13 @@ class Validity(Check):
         self._inputs: dict[tuple[int, int], bytes] = {}
 
     def put_in(self, robot: int, epoch: int, value: bytes) -> None:
-        """Remember it; a robot has one input an epoch, whatever happens to it."""
+        """Record the input and check that the robot has only one per epoch."""
         before = self._inputs.setdefault((epoch, robot), value)
         if before != value:
             self.broken(f'epoch {epoch}: robot {robot} put in two values')
 
     def settled(self, robot: int, epoch: int, vector: Vector) -> None:
-        """Count, and compare."""
+        """Count the entries and compare them with the recorded inputs."""
         swarm = self.swarm
         if len(vector) != swarm.robots:
             self.broken(f'epoch {epoch}: {len(vector)} entries for {swarm.robots} robots')
