@@ -6,14 +6,14 @@ What they are made of is in test/support/swarm_testing.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 import gc
 from pathlib import Path
 from typing import Any
 
 from hypothesis import HealthCheck, settings
 import pytest
-from swarm_testing import long_tests
+from swarm_testing import long_tests, skips
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup, heed_interrupts
 
@@ -41,6 +41,22 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if listed.match(item.nodeid):
             item.add_marker(pytest.mark.long)
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Fail a test that is skipped in CI for an unlisted reason."""
+    report = yield
+    skips.fail_unlisted(report)
+    return report
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report() -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Fail a file that is skipped in CI for an unlisted reason."""
+    report = yield
+    skips.fail_unlisted(report)
+    return report
 
 
 def pytest_collection_finish() -> None:

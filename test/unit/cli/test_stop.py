@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.cli import stop
 from swarm_consensus.client import (
     FleetMotion,

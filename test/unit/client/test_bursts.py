@@ -7,11 +7,8 @@ import time
 from typing import Any
 
 import pytest
-from swarm_testing.patience import WAIT_S
-
-pytest.importorskip('rclpy', reason='services of rclpy keep the requests')
-
 import rclpy
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import SwarmClient, calls
 from swarm_consensus.msg import Decision

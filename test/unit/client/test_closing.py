@@ -7,9 +7,6 @@ import gc
 import threading
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from rclpy.node import Node
 
 from swarm_consensus.client import (

@@ -9,8 +9,6 @@ from typing import Any
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client import failover, follow
 from swarm_consensus.client.administration import Member, MemberChanges
 from swarm_consensus.client.errors import RobotNotFoundError

@@ -5,9 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from rclpy.node import Node
 from rclpy.task import Future
 

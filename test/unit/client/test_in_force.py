@@ -7,9 +7,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from rclpy.task import Future
 
 from swarm_consensus.client.errors import RobotNotFoundError

@@ -9,9 +9,6 @@ from typing import Any
 from unittest.mock import Mock
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from std_msgs.msg import String
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S

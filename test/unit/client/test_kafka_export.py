@@ -6,8 +6,6 @@ import asyncio
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client.errors import SwarmClientError
 from swarm_consensus.client.event_log_values import LogPage, LogRecord
 from swarm_consensus.client.kafka_export import KafkaExport

@@ -7,11 +7,8 @@ from contextlib import closing
 import ctypes
 from pathlib import Path
 
-import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from confluent_kafka import Consumer, KafkaError, TopicPartition
+import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client.event_log_values import LogPage, LogRecord

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.cli import kv
 from swarm_consensus.client.errors import NoAnswerError
 from swarm_consensus.client.given import carried

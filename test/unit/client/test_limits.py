@@ -7,9 +7,6 @@ from collections.abc import Callable, Iterator
 
 import numpy as np
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from rclpy.node import Node
 from rclpy.task import Future
 

@@ -7,11 +7,8 @@ from collections.abc import Coroutine
 from typing import Any
 
 import pytest
-from swarm_testing.patience import WAIT_S
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_testing.local_keys import LocalKeys
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import locks
 from swarm_consensus.client.errors import LockLostError

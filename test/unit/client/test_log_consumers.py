@@ -8,9 +8,6 @@ from collections.abc import Coroutine
 from typing import Any
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_testing.local_keys import LocalKeys
 
 from swarm_consensus.client import log_consumers

@@ -8,14 +8,11 @@ import time
 from typing import Any
 
 import pytest
-from swarm_testing.patience import WAIT_S
-
-pytest.importorskip('rclpy', reason='the executors are those of rclpy')
-
 from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
 from rclpy.task import Future
 from swarm_testing.executors import shut_down
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
 from swarm_consensus.client.open_calls import Calls

@@ -6,8 +6,6 @@ import asyncio
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client import MissionList, MissionReport, MissionStatus, Status
 from swarm_consensus.client.mission_pages import MissionPages
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.cli.objects import line, table
 from swarm_consensus.client import Level, MapObject, ObjectChangeKind, ObjectList, Status
 from swarm_consensus.client.objects import ObjectChanges

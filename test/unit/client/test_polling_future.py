@@ -8,14 +8,11 @@ import time
 from typing import Any
 
 import pytest
-from swarm_testing.patience import WAIT_S as LIMIT_S
-from swarm_testing.resumed import Counted
-
-pytest.importorskip('rclpy', reason='these are executors of rclpy')
-
 import rclpy
 from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
 from swarm_testing.executors import shut_down
+from swarm_testing.patience import WAIT_S as LIMIT_S
+from swarm_testing.resumed import Counted
 
 from swarm_consensus.client import RobotNotFoundError, SwarmClient, polling_future
 from swarm_consensus.client.polling_future import REST_MAX_S, PollingFuture

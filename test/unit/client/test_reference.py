@@ -4,10 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client.reference import reference
 
 

@@ -9,9 +9,6 @@ import asyncio
 from random import Random
 
 import pytest
-
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_testing.local_keys import LocalKeys
 from swarm_testing.seeds import seeds
 

@@ -10,8 +10,6 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
-pytest.importorskip('rclpy', reason='orders are messages of ROS')
-
 from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, TaskEnd, task_worker
 from swarm_consensus.client.loops import AsyncioLoop
 from swarm_consensus.client.task_worker import ReportAnswer, TaskWorker

@@ -12,8 +12,6 @@ from typing import Any, get_args, get_origin, get_type_hints
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.client.features import Feature, Features
 from swarm_consensus.client.polling_future import PollingFuture

@@ -9,8 +9,6 @@ from typing import Any
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the client is made of ROS entities')
-
 from swarm_consensus.client import watches
 from swarm_consensus.client.errors import NoAnswerError, OverrunError
 from swarm_consensus.client.values import Decision, decision_from, with_stamp

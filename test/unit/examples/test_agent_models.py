@@ -12,7 +12,7 @@ import urllib.error
 
 import pytest
 
-models = pytest.importorskip('swarm_consensus.examples.agents.models')
+from swarm_consensus.examples.agents import models
 
 TOOL = {'name': 'drive', 'description': 'Drive.', 'parameters': {'type': 'object'}}
 TURNS = [

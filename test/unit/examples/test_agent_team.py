@@ -14,6 +14,7 @@ from swarm_testing import agent_script
 from swarm_testing.agent_script import TOKENS, call
 from swarm_testing.mission_play import Play
 
+from swarm_consensus.examples import agent_team
 from swarm_consensus.missions.payload import unpack
 from swarm_consensus.protocols.missions.events import (
     ActivityLost,
@@ -22,8 +23,6 @@ from swarm_consensus.protocols.missions.events import (
     MissionCompleted,
     MissionFailed,
 )
-
-agent_team = pytest.importorskip('swarm_consensus.examples.agent_team')
 
 GOAL = 'Bring a robot to each red box.'
 MAP = [

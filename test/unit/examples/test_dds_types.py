@@ -6,7 +6,6 @@ from typing import Any, get_args
 
 import pytest
 
-pytest.importorskip('rclpy', reason='compares with the generated interfaces')
 pytest.importorskip('cyclonedds')
 
 from builtin_interfaces.msg import Time

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_play import Play
 
+from swarm_consensus.examples import fetch_mission
 from swarm_consensus.missions.interpreter import Interpreter
 from swarm_consensus.protocols.missions.events import (
     ActivityLost,
@@ -16,7 +17,6 @@ from swarm_consensus.protocols.missions.events import (
     MissionFailed,
 )
 
-fetch_mission = pytest.importorskip('swarm_consensus.examples.fetch_mission')
 ORDER = {'item': 'box', 'shelf': 4, 'dock': 1}
 
 

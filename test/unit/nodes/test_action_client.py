@@ -4,10 +4,6 @@ from __future__ import annotations
 
 import time
 
-import pytest
-
-pytest.importorskip('rclpy', reason='these are actions of rclpy')
-
 from rclpy.action import ActionServer
 from swarm_testing.node_probe import NodeProbe
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-pytest.importorskip('rclpy', reason='the types are those of ROS actions')
-
 from swarm_consensus.action import RunMission
 from swarm_consensus.missions import RegistryError
 from swarm_consensus.nodes.action_types import action_of

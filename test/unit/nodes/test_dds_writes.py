@@ -6,7 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-dds_writes = pytest.importorskip('swarm_consensus.nodes.dds_writes')
+from swarm_consensus.nodes import dds_writes
+
 RCLError = dds_writes.rclpy_implementation.RCLError
 
 

@@ -7,8 +7,6 @@ import pwd
 
 import pytest
 
-pytest.importorskip('rclpy')
-
 from swarm_consensus.composition.ros_home import NoLogFolderError, use_home
 from swarm_consensus.nodes.executor import make_context
 

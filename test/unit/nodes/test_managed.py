@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib import import_module
 import inspect
 import re
 
@@ -24,7 +25,7 @@ def assigned(kind: type) -> set[str]:
 )
 def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:
     """Executors read some of them."""
-    node = getattr(pytest.importorskip(f'swarm_consensus.{module}'), name)
+    node = getattr(import_module(f'swarm_consensus.{module}'), name)
     bases = [each for each in node.__mro__ if each.__module__.startswith('rclpy')]
     theirs = set().union(*map(assigned, bases))
     assert '_timers' in theirs

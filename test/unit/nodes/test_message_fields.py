@@ -6,12 +6,12 @@ import json
 import math
 from typing import Any
 
+from geometry_msgs import msg as geometry
 import numpy
 import pytest
+from sensor_msgs import msg as sensors
 
-geometry = pytest.importorskip('geometry_msgs.msg')
-sensors = pytest.importorskip('sensor_msgs.msg')
-fields = pytest.importorskip('swarm_consensus.nodes.message_fields')
+from swarm_consensus.nodes import message_fields as fields
 
 
 def test_a_message_is_filled_as_deep_as_it_is() -> None:

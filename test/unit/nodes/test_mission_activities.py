@@ -11,6 +11,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.missions import MissionError, Registry
+from swarm_consensus.nodes import mission_activities
 from swarm_consensus.protocols.missions.operations import EndKind
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.mission_events import (
@@ -22,7 +23,6 @@ from swarm_consensus.runtime.mission_events import (
     StoppedNotification,
 )
 
-mission_activities = pytest.importorskip('swarm_consensus.nodes.mission_activities')
 KEY = ActivityKey('m', 1, 2, 3, 4)
 
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from swarm_consensus import msg, srv
 from swarm_consensus.missions.texts import describe
+from swarm_consensus.nodes import mission_convert as convert
 from swarm_consensus.protocols.missions.events import (
     COMMANDS,
     FACTS,
@@ -14,10 +16,6 @@ from swarm_consensus.protocols.missions.events import (
 )
 from swarm_consensus.protocols.missions.operations import Begin, Cancel, Forget, Signal
 from swarm_consensus.runtime.mission_events import MissionsResponse, MissionView
-
-convert = pytest.importorskip('swarm_consensus.nodes.mission_convert')
-srv = pytest.importorskip('swarm_consensus.srv')
-msg = pytest.importorskip('swarm_consensus.msg')
 
 
 def test_each_operation_is_read() -> None:

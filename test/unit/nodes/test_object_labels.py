@@ -7,9 +7,6 @@ import math
 
 import numpy as np
 import pytest
-
-pytest.importorskip('rclpy', reason='the map is told in ROS messages')
-
 from rclpy.serialization import deserialize_message
 from swarm_testing.virtual_swarm import policy
 

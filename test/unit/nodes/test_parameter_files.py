@@ -7,9 +7,6 @@ from pathlib import Path
 import sys
 
 import pytest
-
-pytest.importorskip('rclpy')
-
 import rclpy
 
 from swarm_consensus.composition.parameter import Parameter

@@ -12,14 +12,11 @@ import time
 from typing import Any
 
 import pytest
-from swarm_testing.patience import WAIT_S as LIMIT_S
-from swarm_testing.resumed import Counted
-
-pytest.importorskip('rclpy', reason='these are executors of rclpy')
-
 import rclpy
 from rclpy.action import ActionClient, ActionServer
 from rclpy.callback_groups import ReentrantCallbackGroup
+from swarm_testing.patience import WAIT_S as LIMIT_S
+from swarm_testing.resumed import Counted
 
 from swarm_consensus.action import Decide
 from swarm_consensus.nodes import executor as executors

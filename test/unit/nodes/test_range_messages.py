@@ -8,9 +8,6 @@ import struct
 import numpy as np
 import PIL.Image
 import pytest
-
-pytest.importorskip('rclpy', reason='these are messages of ROS')
-
 from rclpy.serialization import serialize_message
 from sensor_msgs.msg import CompressedImage, PointCloud2, PointField
 from swarm_testing.seeds import seeds

@@ -5,9 +5,6 @@ from __future__ import annotations
 import time
 
 import pytest
-
-pytest.importorskip('rclpy')
-
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from rclpy.serialization import deserialize_message

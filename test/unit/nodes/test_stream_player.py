@@ -6,9 +6,6 @@ from queue import SimpleQueue
 from types import SimpleNamespace
 
 import pytest
-
-pytest.importorskip('rclpy')
-
 from rclpy.duration import Duration
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy, qos_profile_sensor_data
 

@@ -4,8 +4,6 @@ from unittest.mock import Mock
 
 import pytest
 
-pytest.importorskip('rclpy', reason='it is a part of a node')
-
 from swarm_consensus.nodes import task_departure
 from swarm_consensus.nodes.task_services import TaskServices
 from swarm_consensus.runtime.task_settings import TaskSettings

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
-pytest.importorskip('rclpy', reason='transforms are messages of ROS')
-
 from geometry_msgs.msg import TransformStamped
+import pytest
 from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 

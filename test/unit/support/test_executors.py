@@ -5,10 +5,6 @@ from __future__ import annotations
 import threading
 import time
 
-import pytest
-
-pytest.importorskip('rclpy', reason='executors are of ROS')
-
 from rclpy.executors import MultiThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.executors import shut_down

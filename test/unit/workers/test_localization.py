@@ -5,11 +5,8 @@ from __future__ import annotations
 from typing import Any
 from unittest.mock import Mock
 
-import pytest
-
-pytest.importorskip('rclpy', reason='transforms are messages of ROS')
-
 from geometry_msgs.msg import TransformStamped
+import pytest
 from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
-pytest.importorskip('rclpy', reason='works are called by ROS')
-
 from swarm_consensus.composition.works import ARGUMENTS, works_from
 from swarm_consensus.nodes.executor import make_context
 from swarm_consensus.nodes.managed import ManagedNode
