@@ -20,12 +20,12 @@ from typing import Any
 from bench.rows import row
 from swarm_consensus.protocols.agreement.coin import FIXED
 from swarm_consensus.protocols.agreement.messages import DIGEST_BYTES, Message, Piece, Statement
-from swarm_consensus.simulation.adversary.arena import Arena
-from swarm_consensus.simulation.adversary.checks import Check, Swarm
+from swarm_consensus.simulation.adversary.arena import AdversaryRun
+from swarm_consensus.simulation.adversary.checks import CheckedSwarm, PropertyCheck
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS
-from swarm_consensus.simulation.adversary.plan import Plan
-from swarm_consensus.simulation.adversary.trace import Trace
+from swarm_consensus.simulation.adversary.plan import AdversaryPlan
+from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.adversary.words import CODEC, words
 
 PLOT = Path('build/agreement_rounds.png')
@@ -45,10 +45,10 @@ WORDS_MIN = 5
 ROUNDS_EXPECTED = 2 * len(FIXED) + 2
 
 
-class Meter(Check):
+class Meter(PropertyCheck):
     """Counts what honest robots say."""
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self.messages = self.received = self.words = 0
         self.sent_bytes = self.received_bytes = self.piece_bytes = 0
@@ -120,7 +120,7 @@ def cost(robots: int, strategy: str, value_bytes: int, runs: int) -> Cost:
     faults = (robots - 1) // 3
     for seed in range(1, runs + 1):
         plan = plan_of(robots, strategy, value_bytes)
-        arena = Arena(seed, plan, Trace(), meters=(Meter,))
+        arena = AdversaryRun(seed, plan, AgreementTrace(), meters=(Meter,))
         report = arena.run()
         meter = arena.checks[-1]
         assert isinstance(meter, Meter)
@@ -136,12 +136,12 @@ def cost(robots: int, strategy: str, value_bytes: int, runs: int) -> Cost:
     return total
 
 
-def plan_of(robots: int, strategy: str, value_bytes: int) -> Plan:
+def plan_of(robots: int, strategy: str, value_bytes: int) -> AdversaryPlan:
     """Return a run with nothing but one strategy in it."""
     faults = (robots - 1) // 3
     follows = strategy == COIN_FOLLOWER
     name = 'silent' if follows else strategy
-    return Plan(
+    return AdversaryPlan(
         robots=robots,
         faults=faults,
         lies=True,

@@ -24,7 +24,7 @@ from bench.rows import percentile, row
 from swarm_consensus.protocols.allocation import (
     Bidder,
     BidderConfig,
-    Field,
+    OpenTasks,
     RuleScoring,
     ScoringSetting,
     Task,
@@ -266,7 +266,7 @@ class Scenario:
             known = {n: t for robot in robots for n, t in robot.known.items() if n not in done}
             for robot in robots:
                 robot.known.update(known)
-            field = Field(task for name, task in known.items() if name not in fixed)
+            field = OpenTasks(task for name, task in known.items() if name not in fixed)
             planned = sequential_greedy(
                 field, [robot.worker() for robot in free], SCORING, BUNDLE, float(second)
             )

@@ -25,7 +25,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
 from swarm_consensus.perception.tracker import SECOND, Tracker, TrackerSettings
 
@@ -86,7 +86,7 @@ class Room:
             view,
         )
 
-    def judge(self, objects: Objects) -> list[tuple[float, bool]]:
+    def judge(self, objects: LikelyObjects) -> list[tuple[float, bool]]:
         """Return the probability of each object's first label, and whether that is right."""
         labels = objects.beliefs[:, :-1].argmax(axis=1)
         apart = np.linalg.norm(objects.positions[:, None] - self.places, axis=2)

@@ -24,7 +24,12 @@ from bench.event_log_robots import append_rows, capture_row
 from bench.rows import percentile, row
 from swarm_consensus.event_log.files import Folder
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord, StreamSettings
+from swarm_consensus.protocols.event_log.records import (
+    Channel,
+    NewRecord,
+    RecordAppend,
+    StreamSettings,
+)
 from swarm_consensus.simulation.event_log.catching_up import CatchingUp
 
 ROUNDS = 5
@@ -49,7 +54,7 @@ def ours(folder: Path) -> Write:
     def write(size: int, count: int) -> None:
         nonlocal number
         records = tuple([NewRecord(bytes(size), channel) for _ in range(count)])
-        stream.append([Append(records, 'bench', number + 1)], time.time_ns())
+        stream.append([RecordAppend(records, 'bench', number + 1)], time.time_ns())
         number += count
 
     return write

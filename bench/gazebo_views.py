@@ -21,7 +21,7 @@ from xml.etree.ElementTree import Element, SubElement
 
 import numpy as np
 
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.demo.object_detector.views import FROM_M, TO_M, Views
 from swarm_consensus.sim.gazebo import arena_sdf, floor_plan, installation, robot_model, sdf
@@ -170,7 +170,7 @@ def _main(name: str, count: int, directory: Path) -> None:
     gazebo = installation.find()
     command = gazebo.command('-s', '-r', '--headless-rendering', str(directory / 'world.sdf'))
     environment = gazebo.environment | gazebo.egl_environment()
-    with Supervisor([Command('gazebo', '', command, environment)], on_line=print) as server:
+    with Supervisor([ProcessCommand('gazebo', '', command, environment)], on_line=print) as server:
         server.start()
         views = _photograph(root[0].attrib['name'], arena, things, count)
     np.savez(directory / 'views.npz', *astuple(views))

@@ -30,7 +30,7 @@ from swarm_consensus.protocols.missions.events import (
     MissionStarted,
     Recorded,
 )
-from swarm_consensus.protocols.missions.operations import Begin, EndKind
+from swarm_consensus.protocols.missions.operations import BeginMission, EndKind
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.mission_events import ActivityEnded, ActivityJob, MissionRequest
@@ -130,7 +130,7 @@ def many(missions: int) -> float:
     world.run(3 * SECOND)
     began = time.process_time()
     for number in range(missions):
-        begin = Begin(f'm{number}', 'steps', pack({'count': STEPS, 'file': ''}, 'the input'))
+        begin = BeginMission(f'm{number}', 'steps', pack({'count': STEPS, 'file': ''}, 'the input'))
         world.put(robots[number % 3], MissionRequest(number + 1, begin, f'b{number}', 5 * SECOND))
     state = world.runtime('r1')
     assert state is not None

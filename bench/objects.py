@@ -23,7 +23,7 @@ from bench.objects_robots import CLASSES, NAMES, Moment, Radio, Robot, moments, 
 from bench.objects_variations import EXAMINED, HELD_OUT
 from bench.rows import row
 from swarm_consensus.perception.assignment import assign
-from swarm_consensus.perception.object_map.object_map import Objects
+from swarm_consensus.perception.object_map.object_map import LikelyObjects
 
 SEED = 1
 # A third of the run in two groups, and all of it with and without loss.
@@ -65,7 +65,7 @@ def score(places: Floats, classes: Sequence[str], recording: Recording) -> Score
     return Score(len(errors), len(places) - len(errors), 100.0 * error)
 
 
-def _of_map(objects: Objects | None, recording: Recording) -> Score:
+def _of_map(objects: LikelyObjects | None, recording: Recording) -> Score:
     if objects is None:
         return Score(0, 0, 100.0 * FOUND_M)
     names = [objects.label(place) for place in range(len(objects))]

@@ -23,12 +23,12 @@ from numpy.typing import NDArray
 from bench.objects_data import ROBOTS, Floats, Recording
 from bench.objects_robots import DETECTED, SECOND, Radio, Robot, detections, moments, run
 from bench.rows import row
-from swarm_consensus.perception.motion import Motion
+from swarm_consensus.perception.motion import MotionModel
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings, Tracks
 
 Flags = NDArray[np.bool_]
 # They nearly always drive, at 0.07 m/s.
-MOTION = Motion(speed=0.05, steady_s=10.0, moves_off_s=10.0, stops_s=60.0, lasting_s=1.0)
+MOTION = MotionModel(speed=0.05, steady_s=10.0, moves_off_s=10.0, stops_s=60.0, lasting_s=1.0)
 TRACKER = TrackerSettings(motion=MOTION, detection_probability=DETECTED, late_max_s=10.0)
 # A track is that of a robot up to this distance; trackeval wants a likeness of one half there.
 NEAR_M = 0.5

@@ -33,16 +33,20 @@ from bench.objects_variations import Variation
 from bench.rows import row
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import rotation
-from swarm_consensus.perception.landmark_localization import Localization, Located, OdometryLook
+from swarm_consensus.perception.landmark_localization import (
+    LandmarkLocalization,
+    LocalizationResult,
+    OdometryLook,
+)
 from swarm_consensus.perception.landmark_slam import LandmarkSlam, SlamSettings
-from swarm_consensus.perception.object_map.absences import Sight
+from swarm_consensus.perception.object_map.absences import Visibility
 from swarm_consensus.perception.object_map.alignment import (
     AlignmentSettings,
     Landmarks,
     align,
     fitted,
 )
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.object_map.object_map import MapSettings
 
 RANGE_M = 4.0
@@ -71,7 +75,7 @@ class Wanderer:
         self._looks = list(zip(times.tolist(), np.split(rows, starts[1:]), strict=True))
         self._done = self._moved = 0
         self._time_s = float(self._odometry[0, 0])
-        self.localization = Localization(
+        self.localization = LandmarkLocalization(
             NAMES[robot], SlamSettings(range_m=RANGE_M), AlignmentSettings()
         )
         self.view = FieldOfView(np.zeros(3), np.eye(3), 0.0, 0.0, 0.0)
@@ -144,10 +148,10 @@ class Wanderer:
 
 def map_settings(robot: str) -> MapSettings:
     """Return what a robot knows of itself and its surroundings."""
-    return MapSettings(robot, tuple(NAMES.values()), sight=Sight(DETECTED))
+    return MapSettings(robot, tuple(NAMES.values()), sight=Visibility(DETECTED))
 
 
-def step(robot: Robot, wanderer: Wanderer, time_s: float) -> Located | None:
+def step(robot: Robot, wanderer: Wanderer, time_s: float) -> LocalizationResult | None:
     """Let one robot go on to a time, look, and tell the others what is new."""
     looked = wanderer.until(time_s)
     wanderer.localization.align(robot.map.told())
@@ -215,7 +219,7 @@ def varied_rows(recording: Recording, seed: int, variation: Variation) -> list[d
     return [each | {'name': f'{variation}: {each["name"]}'} for each in found]
 
 
-def _fit(objects: Objects | None, recording: Recording) -> tuple[int, float]:
+def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[int, float]:
     """Return how many landmarks a map has, and their error in cm after the best rigid fit."""
     subjects = sorted(recording.landmarks)
     if objects is None or len(objects) < 2:

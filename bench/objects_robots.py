@@ -16,12 +16,12 @@ import numpy as np
 
 from bench.objects_data import ROBOTS, Floats, Recording
 from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.motion import Motion
-from swarm_consensus.perception.object_map.absences import Sight
+from swarm_consensus.perception.motion import MotionModel
+from swarm_consensus.perception.object_map.absences import Visibility
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings, Tracks
-from swarm_consensus.protocols.fusion.messages import Item
+from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.protocols.fusion.relay import FOR_EVER, KNOWN, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
 from swarm_consensus.transport.codec import Codec
@@ -35,16 +35,16 @@ WRONG = 0.1
 FIELD_OF_VIEW, RANGE_M, DETECTED = 1.05, 6.0, 0.3
 RANGE_ERROR, RANGE_ERROR_GROWTH = 0.03, 0.01
 BEARING_ERROR, SIDE_ERROR, HEIGHT_ERROR = 0.01, 0.01, 0.05
-MOTION = Motion(lasting=0.5, lasting_s=1.0, creep=0.0005, moves_off_s=3000.0)
+MOTION = MotionModel(lasting=0.5, lasting_s=1.0, creep=0.0005, moves_off_s=3000.0)
 TRACKER = TrackerSettings(motion=MOTION, detection_probability=DETECTED, late_max_s=10.0)
 STEP_S = 1.0
 TICK_S = 0.1
-PAGES: Codec[Page] = Codec({1: Page})
+PAGES: Codec[MapPage] = Codec({1: MapPage})
 
 
 def settings(robot: str) -> MapSettings:
     """Return what a robot knows of itself and its surroundings."""
-    sight = Sight(DETECTED, MOTION.lasting_s)
+    sight = Visibility(DETECTED, MOTION.lasting_s)
     return MapSettings(robot, tuple(NAMES.values()), sight=sight)
 
 
@@ -134,7 +134,7 @@ class Robot:
         config = RelayConfig(self.name, tuple(NAMES.values()), 1, round(TICK_S * 1e6))
         self.relay = Relay(config, Random(f'{seed}/{robot}'), self._admit)
 
-    def _admit(self, item: Item) -> int:
+    def _admit(self, item: RelayItem) -> int:
         page = PAGES.decode(item.body)
         number = int(item.topic.removeprefix('objects/'))
         taken = self.map.receive(item.origin, item.incarnation, number, page, self._now_ns)
@@ -150,7 +150,7 @@ class Robot:
             self._sequence += 1
             body = PAGES.encode(page)
             self.bytes += len(body)
-            self.relay.put(Item(self.name, 1, self._sequence, f'objects/{number}', body))
+            self.relay.put(RelayItem(self.name, 1, self._sequence, f'objects/{number}', body))
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,10 @@ from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.garbage import tamed_garbage_collector
 from swarm_consensus.runtime.subject_events import DecisionMade, ProposeRequest
-from swarm_consensus.simulation.in_process import InProcessSwarm, Settings
+from swarm_consensus.simulation.in_process import BootSettings, InProcessSwarm
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.probe import Probe
-from swarm_consensus.simulation.shared_reading import SharedReading
+from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
 
 BITS_PER_SECOND = 20_000_000
@@ -63,7 +63,7 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
 
     configs = [each.config for each in _settings(robots, 0)]
     # No slots: they would add up to 10 ms to each hop.
-    world = World(seed, configs, Faults(loss=LOSS), listen, codec=SharedReading())
+    world = World(seed, configs, Faults(loss=LOSS), listen, codec=CachingCodec())
     network = world.network
     network.bits_per_second = BITS_PER_SECOND
     with tamed_garbage_collector():
@@ -92,6 +92,6 @@ def loaded(robots: int, seconds: int, seed: int = 1) -> Loaded:
     return Loaded(packets / seconds, size / seconds, voters_ms, learners_ms, missing)
 
 
-def _settings(robots: int, format_max: int) -> list[Settings]:
+def _settings(robots: int, format_max: int) -> list[BootSettings]:
     text = f'swarm: radio\nrobots: {robots}\nconsensus: {{format_max: {format_max}}}\n'
     return list(settings_of(parse_swarm(text, 'radio.yaml')))

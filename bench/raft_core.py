@@ -14,7 +14,14 @@ import time
 from typing import Any
 
 from bench.rows import percentile, row
-from swarm_consensus.protocols.raft import Message, Outcome, Raft, RaftConfig, Restored, Role
+from swarm_consensus.protocols.raft import (
+    Message,
+    ProposalOutcome,
+    Raft,
+    RaftConfig,
+    Restored,
+    Role,
+)
 
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 ENTRY = bytes(100)
@@ -117,6 +124,6 @@ class _Swarm:
                 for send in effects.send_after:
                     mail.extend([(robot, send.message) for robot in send.to])
                 for result in effects.proposals:
-                    if result.outcome is not Outcome.COMMITTED:
+                    if result.outcome is not ProposalOutcome.COMMITTED:
                         raise RuntimeError(f'a proposal ended otherwise: {result}')
                     self.ended += 1

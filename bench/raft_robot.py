@@ -23,7 +23,7 @@ from swarm_consensus.protocols.raft import Role
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output, RobotStatus, StatusReport
 from swarm_consensus.runtime.keyvalue_events import KeyValueRequest, KeyValueResponse
-from swarm_consensus.storage import MemoryDisk, Place
+from swarm_consensus.storage import MemoryDisk, StorageLocation
 
 TIMEOUT_NS = 10 * SECOND
 # The keys of the load's requests are below this: those of services count up from 1, and the runtime
@@ -45,7 +45,7 @@ class LoadedNode(ConsensusNode):
         self.load = Load(self._begin)
         threading.Thread(target=self._serve, daemon=True).start()
 
-    def storage_place(self, folder: Path) -> Place:
+    def storage_place(self, folder: Path) -> StorageLocation:
         """Keep the log where the bench wants it."""
         return MemoryDisk() if self._in_memory else super().storage_place(folder)
 

@@ -14,7 +14,7 @@ from functools import partial
 import itertools
 import math
 
-from swarm_consensus.protocols.recall import Findings, Memory, Query, Question, parse_steps
+from swarm_consensus.protocols.recall import Memory, Query, Question, RecallFindings, parse_steps
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M
 
 KINDS = ('what', 'where', 'when', 'how many', 'who', 'two steps')
@@ -25,7 +25,7 @@ LOOKS_MIN = 3
 CONFIDENCE = 0.8
 CORNERS = tuple(itertools.product((0.0, WIDTH_M), (0.0, HEIGHT_M)))
 
-Ask = Callable[[Question], Findings]
+Ask = Callable[[Question], RecallFindings]
 Place = tuple[float, ...]
 
 
@@ -100,10 +100,10 @@ def _at(thing: TrueThing, ask: Ask) -> Memory | None:
     return found[0].memory if found else None
 
 
-def _from(thing: TrueThing, ask: Ask, query: Query, near_m: float, *steps: str) -> Findings:
+def _from(thing: TrueThing, ask: Ask, query: Query, near_m: float, *steps: str) -> RecallFindings:
     start = _at(thing, ask)
     if start is None:
-        return Findings()
+        return RecallFindings()
     parsed = parse_steps([f'{steps[0]}({start.about})', *steps[1:]])
     return ask(Question(query, parsed, within_m=near_m))
 
@@ -121,7 +121,7 @@ def _is(memory: Memory, thing: TrueThing) -> bool:
     return memory.text.startswith(thing.label) and math.dist(memory.place, thing.place) <= PLACE_M
 
 
-def _are(found: Findings, things: Things) -> bool:
+def _are(found: RecallFindings, things: Things) -> bool:
     return len(found.memories) == len(things) and all(
         any(_is(each.memory, thing) for each in found.memories) for thing in things
     )

@@ -23,10 +23,10 @@ from bench.recall_questions import KINDS, Ask, TrueThing, questions
 from bench.recall_robots import RememberingRobots
 from bench.rows import row
 from swarm_consensus.demo.search.eyes import RANGE_M
-from swarm_consensus.demo.search.mission import STEP_S, Options, Search
+from swarm_consensus.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.demo.search.robot import LOOK_S
 from swarm_consensus.memory.embedding import Embedder, model_folder
-from swarm_consensus.memory.sightings import Sightings
+from swarm_consensus.memory.sightings import ObjectSightings
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.nodes.object_sightings import sightings_of
 from swarm_consensus.nodes.object_topics import REMEMBER_S
@@ -34,7 +34,10 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation.embedded.physics import Physics
 
 GOAL = 45
-RUNS = {'the demonstration': Options(memory=True), 'other rooms': Options(memory=True, seed=2)}
+RUNS = {
+    'the demonstration': SearchOptions(memory=True),
+    'other rooms': SearchOptions(memory=True, seed=2),
+}
 # A thing is clearly in view if it is so much inside the range, and no border of the picture cuts
 # it; it is possibly in view if it is so much beyond, with any pixel.
 MARGIN_M = 0.5
@@ -46,7 +49,7 @@ class Witness:
     def __init__(self, search: Search, robots: RememberingRobots) -> None:
         self._search = search
         self._robots = robots
-        self._sightings = {name: Sightings(name) for name in search.robots}
+        self._sightings = {name: ObjectSightings(name) for name in search.robots}
         self.things: list[TrueThing] = []
 
     def step(self, physics: Physics, now_s: float) -> None:

@@ -16,15 +16,15 @@ import sys
 from typing import Any
 
 from bench.rows import row
-from swarm_consensus.demo.search.mission import Options, Score, Search
+from swarm_consensus.demo.search.mission import Search, SearchOptions, SearchScore
 
 SEEDS = (1, 2, 3, 4)
 OBJECTS, MOVING = 8, 3
 RADIOS = {
-    'no loss': Options(),
-    '10 % loss': Options(loss=0.1),
-    '30 % loss': Options(loss=0.3),
-    'split': Options(split=True),
+    'no loss': SearchOptions(),
+    '10 % loss': SearchOptions(loss=0.1),
+    '30 % loss': SearchOptions(loss=0.3),
+    'split': SearchOptions(split=True),
 }
 PROCESSES = 2
 
@@ -33,9 +33,9 @@ PROCESSES = 2
 class _Result:
     """What is kept of a search."""
 
-    swarm: Score
-    central: Score
-    alone: tuple[Score, ...]
+    swarm: SearchScore
+    central: SearchScore
+    alone: tuple[SearchScore, ...]
     false: int
     seconds: float
     complete: bool
@@ -70,7 +70,7 @@ def _search(run: tuple[str, int]) -> _Result:
 
 
 def _figures(name: str, results: Sequence[_Result]) -> list[dict[str, Any]]:
-    def mean(scores: Sequence[Score]) -> float:
+    def mean(scores: Sequence[SearchScore]) -> float:
         return statistics.mean(each.right for each in scores)
 
     central = mean([each.central for each in results])

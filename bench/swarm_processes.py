@@ -14,7 +14,7 @@ from types import TracebackType
 
 from swarm_consensus.composition.domains import reserve_domain_id
 from swarm_consensus.composition.middleware import FASTDDS_PROFILES, environment, files
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 
 
 @contextmanager
@@ -28,7 +28,7 @@ def loopback(hears_itself: bool = False, robots: int = 3) -> Iterator[Path]:
     """
     with reserve_domain_id() as domain, tempfile.TemporaryDirectory(prefix='swarm_bench_') as name:
         folder = Path(name)
-        network = Network(domain, 'localhost', (), '', 'default', 'default')
+        network = NetworkSettings(domain, 'localhost', (), '', 'default', 'default')
         for variable in FASTDDS_PROFILES:
             os.environ.pop(variable, None)
         for variable, text in files(network, hears_itself, robots).items():

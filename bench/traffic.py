@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 
 from bench.rows import percentile, row
-from swarm_consensus.decision.types import ANY_REVISION, Command, Contribution, Status
+from swarm_consensus.decision.types import ANY_REVISION, Command, RobotEvidence, Status
 from swarm_consensus.protocols.raft import (
     AppendEntries,
     AppendReply,
@@ -90,7 +90,7 @@ def _batching() -> list[dict[str, Any]]:
     return result
 
 
-def _sent(beliefs: list[Contribution], gap_ns: int, linger_ns: int) -> tuple[int, list[int]]:
+def _sent(beliefs: list[RobotEvidence], gap_ns: int, linger_ns: int) -> tuple[int, list[int]]:
     """Return the bytes on the network, and how long each belief waited, in virtual time."""
     box = _box(linger_ns={TrafficClass.BELIEF: linger_ns})
     offered: list[int] = []
@@ -180,14 +180,14 @@ def _append(count: int, value: Callable[[], bytes]) -> bytes:
     return MESSAGES.encode_batch([AppendEntries(5, ROBOT, 99, 5, entries, 98)])
 
 
-def _contributions(random: Random) -> list[Contribution]:
+def _contributions(random: Random) -> list[RobotEvidence]:
     made = []
     for number in range(OBJECTS):
         scores = [random.gauss(0.0, 2.0) for _ in range(LABELS)]
         norm = math.log(sum(map(math.exp, scores)))
         values = np.float32([score - norm for score in scores]).tolist()
         made.append(
-            Contribution(ROBOT, 1_700_000_000_000, number, f'sign/object_{number}',
+            RobotEvidence(ROBOT, 1_700_000_000_000, number, f'sign/object_{number}',
                          0x5F3055C1C82D6053, tuple(values), 1.0, 12_345)
         )  # fmt: skip
     return made

@@ -22,7 +22,7 @@ from launch.launch_description_sources import get_launch_description_from_python
 from swarm_consensus.cli._launch import actions_of, argument, load
 from swarm_consensus.demo.gazebo_search.plan import prepare_search, prepare_tour, search_file
 from swarm_consensus.sim.gazebo import installation
-from swarm_consensus.sim.gazebo.plan import Options, prepare
+from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
 
 INHERITED = ('robots', 'robot', 'guests', 'log_level', 'respawn', 'view')
 
@@ -95,7 +95,7 @@ def _actions(context: LaunchContext) -> list[Action]:
     # Not at the shutdown event: the robots of the search write here until they have exited.
     directory = tempfile.TemporaryDirectory(prefix='swarm_gazebo_')
     atexit.register(directory.cleanup)
-    options = Options(*own, gui=gui, ros_gz=True)
+    options = GazeboOptions(*own, gui=gui, ros_gz=True)
     plan = make_plan(swarm, installation.find(bindings=False), options, Path(directory.name))
     return [
         *(LogInfo(msg=note) for note in (*notes, *plan.notes)),

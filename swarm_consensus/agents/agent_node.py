@@ -34,7 +34,7 @@ from swarm_consensus.agents.replies import AnswerError
 from swarm_consensus.client import MemoryList, RecalledMemory, Status, SwarmClient
 from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.inference.worker import Worker
+from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.msg import Belief
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.nodes.executor import program
@@ -88,7 +88,7 @@ class AgentNode(ManagedNode):
         self._settings.warn_of_unknown()
         self.autostart = bool(values['autostart'])
         self._entities: list[Callable[[], object]] = []
-        self._worker: Worker[Matter] | None = None
+        self._worker: InferenceWorker[Matter] | None = None
         self._client: SwarmClient | None = None
         self._camera: SensorSubscription | None = None
         # Belief sequence numbers continue after the node is reconfigured.
@@ -138,7 +138,7 @@ class AgentNode(ManagedNode):
         for period_s, callback in ((LOOK_S, self._look), (REPORT_S, self._report)):
             timer = self.create_timer(period_s, callback, callback_group=group, clock=clock)
             self._entities.append(partial(self.destroy_timer, timer))
-        self._worker = Worker(self._judge, self._worker_failed)
+        self._worker = InferenceWorker(self._judge, self._worker_failed)
         self._endpoint = endpoint
         self.get_logger().info(f'a model at {endpoint.name} judges {self._subject!r}')
 

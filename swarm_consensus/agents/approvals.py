@@ -34,7 +34,7 @@ SPARE_S = 2 * REQUEST_S
 
 
 @value
-class Question:
+class PendingApproval:
     """
     A change awaiting human approval.
 
@@ -145,7 +145,7 @@ class Approvals:
         return (await self._swarm.get(key, timeout=REQUEST_S)).value or b''
 
 
-async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Question]]:
+async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[PendingApproval]]:
     """
     Yield all pending questions, initially and after each change.
 
@@ -157,7 +157,7 @@ async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Questi
         yield await questions_now(swarm)
 
 
-async def questions_now(swarm: AsyncioSwarmClient) -> list[Question]:
+async def questions_now(swarm: AsyncioSwarmClient) -> list[PendingApproval]:
     """Return the pending questions; see `open_questions`."""
     return questions_in((await _read(swarm)).items)
 
@@ -167,14 +167,14 @@ async def _read(swarm: AsyncioSwarmClient) -> KeyRange:
     return found.raise_for_status()
 
 
-def questions_in(items: tuple[Item, ...]) -> list[Question]:
+def questions_in(items: tuple[Item, ...]) -> list[PendingApproval]:
     """Return the unanswered questions among the items, oldest first."""
     found = [_question(item) for item in items]
     return sorted((each for each in found if each is not None), key=lambda each: each.index)
 
 
 async def answer(
-    swarm: AsyncioSwarmClient, question: Question, yes: bool, timeout: float = REQUEST_S
+    swarm: AsyncioSwarmClient, question: PendingApproval, yes: bool, timeout: float = REQUEST_S
 ) -> str:
     """Answer a question if it is unchanged; return the reason for failure, or ''."""
     put = await swarm.put(
@@ -191,13 +191,13 @@ async def answer(
     return f'{put.status.name}: {put.reason}'
 
 
-def _question(item: Item) -> Question | None:
+def _question(item: Item) -> PendingApproval | None:
     """Parse a question; return None for an answer or a value not written by `swarm mcp`."""
     try:
         asked = json.loads(item.value)
         tool, arguments, asker = asked['tool'], asked['arguments'], asked['asker']
         shown = tuple((visible(name), _shown(each)) for name, each in arguments.items())
-        return Question(
+        return PendingApproval(
             item.key,
             item.value,
             item.modified_index,

@@ -33,7 +33,7 @@ TOLERANCE = 1e-9
 
 
 @value
-class Calibration:
+class JudgeCalibration:
     """
     Mapping from a model's answers to evidence.
 
@@ -54,7 +54,7 @@ class Calibration:
 
 
 # Default without examples: with two labels, the maximum probability is 0.75.
-UNCALIBRATED = Calibration()
+UNCALIBRATED = JudgeCalibration()
 
 
 def doubted(shares: Floats) -> Floats:
@@ -62,7 +62,7 @@ def doubted(shares: Floats) -> Floats:
     return np.asarray(np.log((1.0 - DOUBT) * shares + DOUBT / shares.shape[-1]))
 
 
-def fit(shares: Floats, truth: Sequence[int]) -> Calibration:
+def fit(shares: Floats, truth: Sequence[int]) -> JudgeCalibration:
     """
     Return the calibration that maximizes the likelihood of the examples.
 
@@ -81,7 +81,7 @@ def fit(shares: Floats, truth: Sequence[int]) -> Calibration:
     biases = np.broadcast_to(np.eye(labels), (len(true), labels, labels))
     features = np.concatenate([answers[:, :, None], biases], axis=2)
     found = _newton(features, true, weights)
-    return Calibration(float(found[0]), tuple(map(float, found[1:])))
+    return JudgeCalibration(float(found[0]), tuple(map(float, found[1:])))
 
 
 def _newton(features: Floats, true: NDArray[np.intp], weights: Floats) -> Floats:

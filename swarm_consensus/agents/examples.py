@@ -7,7 +7,7 @@ from pathlib import Path
 
 from swarm_consensus.composition.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.composition.swarm_paths import missing
-from swarm_consensus.composition.yaml_tree import Fields, Items, Text, Tree, parse, read_text
+from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlList, parse, read_text
 from swarm_consensus.protocols.values import value
 
 KIND = 'list of examples'
@@ -36,7 +36,7 @@ def read_examples(path: Path, labels: Sequence[str]) -> tuple[Example, ...]:
     """
     shown = str(path)
     tree, problems = parse(read_text(path, shown, KIND), shown, KIND)
-    if not isinstance(tree, Items) or not tree.items:
+    if not isinstance(tree, YamlList) or not tree.items:
         message = 'must be a list of examples: `- {notes: [...], picture: FILE, answer: LABEL}`'
         raise SwarmFileError(shown, [*problems, Problem(0, message)])
     reader = _Reader(path.parent, labels, problems)
@@ -68,7 +68,7 @@ class _Reader:
 
     def _notes(self, given: dict[str, Tree]) -> tuple[str, ...]:
         tree = given.get('notes')
-        items = tree.items if isinstance(tree, Items) else () if tree is None else (tree,)
+        items = tree.items if isinstance(tree, YamlList) else () if tree is None else (tree,)
         return tuple(self._text(item, 'notes') for item in items)
 
     def _picture(self, given: dict[str, Tree]) -> Path | None:

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.agents.replies import AnswerError, read_shares
 
 Floats = NDArray[np.float64]
@@ -40,7 +40,11 @@ class Judge:
     """
 
     def __init__(
-        self, question: Question, asks: int, fields: dict[str, Any], post: Callable[[bytes], bytes]
+        self,
+        question: LabelQuestion,
+        asks: int,
+        fields: dict[str, Any],
+        post: Callable[[bytes], bytes],
     ) -> None:
         self._question = question
         self._asks = asks

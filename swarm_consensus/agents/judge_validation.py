@@ -12,7 +12,7 @@ from typing import Any
 
 from swarm_consensus.agents.endpoint import read_key
 from swarm_consensus.agents.examples import Example, read_examples
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.composition.judge_endpoint import chat_url, request_fields, variable_problem
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.topic_names import validate_topic
@@ -33,7 +33,7 @@ class JudgeSettings:
 
     url: str
     fields: dict[str, Any]
-    question: Question
+    question: LabelQuestion
     examples: list[tuple[Case, int]]
 
 
@@ -52,7 +52,7 @@ def validate_judge(values: Mapping[str, Any]) -> tuple[JudgeSettings, str]:
         name = 'request'
         fields = request_fields(values['request'])
         name = 'labels'
-        question = Question(values['question'], labels)
+        question = LabelQuestion(values['question'], labels)
     except ValueError as error:
         raise ValueError(f'{name}: {error}') from None
     if values['model']:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.agents.calibration import UNCALIBRATED, Calibration, fit
+from swarm_consensus.agents.calibration import UNCALIBRATED, JudgeCalibration, fit
 from swarm_consensus.agents.judge import Judge
 from swarm_consensus.agents.question import Case
 from swarm_consensus.agents.replies import AnswerError
@@ -32,7 +32,7 @@ class CalibratedJudge:
         self._labels = labels
         self._examples = examples
         self._shares: list[Floats] = []
-        self._calibration: Calibration | None = None if examples else UNCALIBRATED
+        self._calibration: JudgeCalibration | None = None if examples else UNCALIBRATED
         self.right = 0
 
     @property

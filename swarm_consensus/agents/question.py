@@ -58,7 +58,7 @@ def marks_for(labels: Sequence[str]) -> str:
     raise ValueError('the model cannot tell labels of one letter from its marks: use words')
 
 
-class Question:
+class LabelQuestion:
     """
     A question with its labels.
 

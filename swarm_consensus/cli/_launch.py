@@ -17,7 +17,7 @@ from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 
 from swarm_consensus.composition import middleware
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.compose import compose_view
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import (
@@ -59,7 +59,7 @@ def actions_of(
     context: LaunchContext,
     swarm: Swarm,
     specs: Sequence[NodeSpec],
-    programs: Sequence[Command] = (),
+    programs: Sequence[ProcessCommand] = (),
     *,
     use_sim_time: bool,
 ) -> list[Action]:

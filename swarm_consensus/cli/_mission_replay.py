@@ -24,7 +24,7 @@ from swarm_consensus.msg import Decision
 from swarm_consensus.nodes.convert import decision_from_message
 from swarm_consensus.nodes.matched_subscription import type_name
 from swarm_consensus.nodes.stream_audit import EvidenceRecord, StepRecord, without_votes
-from swarm_consensus.protocols.event_log.records import Reason, Record
+from swarm_consensus.protocols.event_log.records import Reason, StreamRecord
 
 T = TypeVar('T')
 # Each record is paired with its time in ns since 1970.
@@ -51,7 +51,7 @@ class Streams:
         self._folders = folders
         self.problems: list[str] = []
 
-    def records(self, stream: str) -> Iterator[Record]:
+    def records(self, stream: str) -> Iterator[StreamRecord]:
         """Yield the records of all streams with the given name."""
         found = {path for folder in self._folders for path in folder.rglob(stream)}
         for path in sorted(filter(Path.is_dir, found)):

@@ -20,7 +20,7 @@ _NAMED_MAX = 3
 
 
 @value
-class Findings:
+class ModelFindings:
     """
     Results of testing models, each with the affected nodes.
 
@@ -34,7 +34,7 @@ class Findings:
     told: list[str]
 
 
-def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findings:
+def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> ModelFindings:
     """
     Load each model that the nodes use, and run it on synthetic input.
 
@@ -42,7 +42,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
     """
     nodes = [spec for spec in specs if spec.executable == INFERENCE_NODE]
     if not nodes:
-        return Findings([], [], [])
+        return ModelFindings([], [], [])
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
         from swarm_consensus.inference.dry_run import dry_run
@@ -60,7 +60,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
         if error.name != 'onnxruntime':
             raise
         missing = 'the models were not tried, as onnxruntime is missing: pip install onnxruntime'
-        return Findings([], [missing], [])
+        return ModelFindings([], [missing], [])
 
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
@@ -109,7 +109,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Findi
             (wrong if fails else doubtful).setdefault(text, []).append(node.label)
         if not fails and (lines := told(spec, values['temperature'], limits)):
             about.setdefault(lines, []).append(node.label)
-    return Findings(*map(_listed, findings))
+    return ModelFindings(*map(_listed, findings))
 
 
 def _listed(found: dict[str, list[str]]) -> list[str]:

@@ -22,7 +22,7 @@ _STEP = 0.1  # s
 
 
 @value
-class Standing:
+class ReadinessState:
     """
     Readiness of the swarm according to the statuses received so far.
 
@@ -54,9 +54,9 @@ def wait_until_ready(
     topics: Mapping[str, str],
     answers: Mapping[str, tuple[str, str]],
     patience: float,
-    late: Callable[[Standing], None],
-    give_up: Callable[[Standing], bool],
-) -> Standing:
+    late: Callable[[ReadinessState], None],
+    give_up: Callable[[ReadinessState], bool],
+) -> ReadinessState:
     """
     Wait until all robots follow the same leader and every model is loaded.
 
@@ -125,12 +125,12 @@ def standing_of(
     heard: Mapping[str, SwarmStatus],
     loading: tuple[str, ...],
     elapsed: float,
-) -> Standing:
+) -> ReadinessState:
     """Return the swarm's readiness from the latest status of each robot."""
     members = {robot: status for robot, status in heard.items() if not status.guest}
     leaders = {status.leader for status in members.values()}
     parted = '' in leaders and len(leaders) == 2
-    return Standing(
+    return ReadinessState(
         heard=tuple(robot for robot in topics if robot in heard),
         silent=tuple(robot for robot in topics if robot not in heard),
         loading=loading,

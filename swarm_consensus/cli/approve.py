@@ -16,7 +16,7 @@ from swarm_consensus.cli._asking import add_robot_arguments, ask
 from swarm_consensus.cli._printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.agents.approvals import Question
+    from swarm_consensus.agents.approvals import PendingApproval
     from swarm_consensus.client import AsyncioSwarmClient
 
 HOW = 'type `yes` or `no`, and the number of the question'
@@ -54,7 +54,7 @@ def run(arguments: argparse.Namespace) -> int:
     return ask(arguments, question)
 
 
-def shown(number: int, question: Question, width: int) -> str:
+def shown(number: int, question: PendingApproval, width: int) -> str:
     """
     Format a question for the terminal.
 
@@ -78,7 +78,7 @@ class OpenQuestions:
         self._client = client
         self._timeout = timeout
         self._numbers: dict[str, int] = {}
-        self._open: dict[int, Question] = {}
+        self._open: dict[int, PendingApproval] = {}
 
     async def follow(self) -> None:
         """Print each new question, and a notice when it is no longer pending."""

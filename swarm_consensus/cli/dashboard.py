@@ -95,7 +95,7 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
     from aiohttp import web
 
     from swarm_consensus.live.listener import Listener
-    from swarm_consensus.live.server import LOOPBACK_HOSTS, Dashboard, Settings
+    from swarm_consensus.live.server import LOOPBACK_HOSTS, Dashboard, DashboardSettings
 
     hosts = LOOPBACK_HOSTS if is_loopback(arguments.host) else ()
     stop = asyncio.Event()
@@ -103,7 +103,7 @@ async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLCont
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, stop.set)
     with Listener(arguments.swarm) as listener:
-        dashboard = Dashboard(listener, access, Settings(hosts=hosts))
+        dashboard = Dashboard(listener, access, DashboardSettings(hosts=hosts))
         runner = web.AppRunner(dashboard.app(), access_log=None)
         await runner.setup()
         try:

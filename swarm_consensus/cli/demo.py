@@ -46,13 +46,13 @@ def run(arguments: argparse.Namespace) -> int:
 
     from swarm_consensus.demo.display import Display
     from swarm_consensus.demo.report import plot, table
-    from swarm_consensus.demo.show import Options, perform
+    from swarm_consensus.demo.show import DemoOptions, perform
 
     # Turn SIGTERM into SystemExit, so that the context managers stop the child processes.
     before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     began = time.monotonic()
     console = Console()
-    options = Options(
+    options = DemoOptions(
         robots=arguments.robots,
         signs=arguments.signs,
         pace=arguments.pace,

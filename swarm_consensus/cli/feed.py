@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING
 from swarm_consensus.cli._arguments import quantity
 from swarm_consensus.cli._printing import escaped
 from swarm_consensus.feed.formats import open_source, require
-from swarm_consensus.feed.source import SECOND, FeedError, Item, Source
+from swarm_consensus.feed.source import SECOND, FeedError, FeedSource, SourceMessage
 
 if TYPE_CHECKING:
-    from swarm_consensus.feed.player import Player
+    from swarm_consensus.feed.player import FeedPlayer
     from swarm_consensus.feed.results import Results
 
 LABELS_SHOWN = 10
@@ -104,7 +104,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _feed(arguments: argparse.Namespace) -> None:
     # Imported late, so that `swarm --help` does not wait for ROS.
     from swarm_consensus.feed.local_robot import LocalRobot
-    from swarm_consensus.feed.player import Player
+    from swarm_consensus.feed.player import FeedPlayer
     from swarm_consensus.feed.robots import find_consumers, publisher_of
     from swarm_consensus.feed.routes import parse_choices, plan
     from swarm_consensus.feed.session import Session
@@ -133,7 +133,7 @@ def _feed(arguments: argparse.Namespace) -> None:
             _say(f'{route.stream.name} -> {route.topic}')
         for warning in planned.warnings:
             _say(f'warning: {warning}', error=True)
-        player = Player(session, planned, arguments.rate, arguments.timeout)
+        player = FeedPlayer(session, planned, arguments.rate, arguments.timeout)
         every_frame = arguments.every_frame or arguments.output is not None
         if every_frame and not player.results:
             raise FeedError('--output and --every-frame need a detector; the robots only classify')
@@ -169,7 +169,7 @@ def _open_videos(
         stack.callback(finish, each, each.writer)
 
 
-def _play(player: Player, source: Source, every_frame: bool, repeat: bool) -> None:
+def _play(player: FeedPlayer, source: FeedSource, every_frame: bool, repeat: bool) -> None:
     from rich import progress
     from rich.console import Console
     from rich.table import Column
@@ -189,7 +189,7 @@ def _play(player: Player, source: Source, every_frame: bool, repeat: bool) -> No
     ) as bar:
         task = bar.add_task('', total=source.duration_ns / SECOND if source.duration_ns else None)
 
-        def advance(item: Item) -> None:
+        def advance(item: SourceMessage) -> None:
             newest = escaped(player.results[0].newest) if player.results else ''
             bar.update(task, completed=item.time_ns / SECOND, description=newest)
 
@@ -199,7 +199,7 @@ def _play(player: Player, source: Source, every_frame: bool, repeat: bool) -> No
             player.play(source, every_frame, advance)
 
 
-def _report(player: Player, every_frame: bool) -> None:
+def _report(player: FeedPlayer, every_frame: bool) -> None:
     if not player.messages:
         return
     _say(f'played {player.messages} messages')

@@ -170,7 +170,7 @@ def _gazebo(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
     from swarm_consensus.demo.gazebo_search import plan as search
     from swarm_consensus.sim.gazebo import installation
-    from swarm_consensus.sim.gazebo.plan import Options, prepare
+    from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
 
     _refuse(arguments, 'ros loss split moving', 'cannot be combined with --gazebo')
     if arguments.file is None:
@@ -178,7 +178,7 @@ def _gazebo(arguments: argparse.Namespace) -> int:
     else:
         _refuse(arguments, 'seconds animation', 'is for the search: --gazebo without a file')
     swarm = _swarm(arguments, arguments.file or search.search_file())
-    options = Options(arguments.world, arguments.model, arguments.bridge, arguments.gui)
+    options = GazeboOptions(arguments.world, arguments.model, arguments.bridge, arguments.gui)
     with tempfile.TemporaryDirectory(prefix='swarm_gazebo_') as directory:
         common = swarm, installation.find(), options, Path(directory)
         if arguments.file is None:
@@ -200,9 +200,9 @@ def _search(arguments: argparse.Namespace) -> int:
     from rich.console import Console
 
     from swarm_consensus.demo.search import report
-    from swarm_consensus.demo.search.mission import Options, Search
+    from swarm_consensus.demo.search.mission import Search, SearchOptions
 
-    options = Options(
+    options = SearchOptions(
         robots=5 if arguments.robots is None else arguments.robots,
         objects=8 if arguments.objects is None else arguments.objects,
         moving=arguments.moving or 0,

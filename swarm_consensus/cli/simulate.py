@@ -14,7 +14,7 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation import report as storm_report
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report
-from swarm_consensus.simulation.soak import Outcome, agreed_outcome_of, outcome_of, soak
+from swarm_consensus.simulation.soak import SeedOutcome, agreed_outcome_of, outcome_of, soak
 from swarm_consensus.simulation.storm import run_seed
 
 TRACE_LINES_MAX = 10_000_000
@@ -25,7 +25,7 @@ class _Kind:
     """A kind of simulation: the functions that run a seed and report on it."""
 
     run_seed: Callable[[int, int], tuple[Any, Exception | None, Any]]
-    outcome_of: Callable[[int], Outcome]
+    outcome_of: Callable[[int], SeedOutcome]
     description: Callable[[Any], str]
     failure_text: Callable[[int, Exception], str]
     command: Callable[[int], str]
@@ -83,7 +83,7 @@ def _many(kind: _Kind, first: int, count: int, jobs: int) -> int:
     from rich.console import Console
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
 
-    failed: list[Outcome] = []
+    failed: list[SeedOutcome] = []
     totals: Counter[str] = Counter()
     done = 0
     console = Console(stderr=True)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._arguments import seconds
 from swarm_consensus.views.text import NO_ROBOT, render
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 if TYPE_CHECKING:
     from swarm_consensus.live.listener import Listener
@@ -74,7 +74,7 @@ def run(arguments: argparse.Namespace) -> int:
                 time.sleep(arguments.period)
 
 
-def _listen(listener: Listener) -> Snapshot:
+def _listen(listener: Listener) -> SwarmView:
     """Return a snapshot once all expected robots have reported, or after a timeout."""
     begun = time.monotonic()
     while True:

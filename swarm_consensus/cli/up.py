@@ -20,7 +20,7 @@ from swarm_consensus.cli._arguments import file_name, seconds
 from swarm_consensus.cli._console import Console, wants_color
 from swarm_consensus.cli._running import already_running
 from swarm_consensus.composition import middleware
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.compose import compose, compose_view, members_command
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.node_names import CONSENSUS_NODE, INFERENCE_NODE
@@ -28,13 +28,19 @@ from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.renaming import resolved
 from swarm_consensus.composition.rule_warnings import rule_warnings
-from swarm_consensus.composition.supervision import Event, EventKind, Patience, Phase, Respawn
+from swarm_consensus.composition.supervision import (
+    Patience,
+    Phase,
+    ProcessEvent,
+    ProcessEventKind,
+    Respawn,
+)
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
 
 if TYPE_CHECKING:
-    from swarm_consensus.cli._readiness import Standing
+    from swarm_consensus.cli._readiness import ReadinessState
 
 LOG_LEVELS = ('debug', 'info', 'warn', 'error', 'fatal')
 READY_TIMEOUT_S = 30.0
@@ -123,7 +129,7 @@ def run_nodes(
     respawn: bool = True,
     ready_timeout: float = READY_TIMEOUT_S,
     stop_timeout: float = STOP_TIMEOUT_S,
-    programs: Sequence[Command] = (),
+    programs: Sequence[ProcessCommand] = (),
 ) -> int:
     """
     Run nodes until a signal arrives or all have exited; return the exit code.
@@ -182,7 +188,7 @@ class _Run:
         self,
         swarm: Swarm,
         specs: Sequence[NodeSpec],
-        commands: Sequence[Command],
+        commands: Sequence[ProcessCommand],
         respawn: Respawn | None,
         ready_timeout: float,
         patience: Patience,
@@ -229,8 +235,12 @@ class _Run:
         self._signals += 1
         self._wake.put(None)
 
-    def _on_event(self, event: Event) -> None:
-        wrong = event.kind in (EventKind.FAILED, EventKind.DIED, EventKind.STUCK)
+    def _on_event(self, event: ProcessEvent) -> None:
+        wrong = event.kind in (
+            ProcessEventKind.FAILED,
+            ProcessEventKind.DIED,
+            ProcessEventKind.STUCK,
+        )
         self._failed |= wrong
         self._console.say(f'{event.label} {event.text}', error=wrong)
         self._wake.put(None)
@@ -266,20 +276,20 @@ class _Run:
             if spec.executable == INFERENCE_NODE
         }
 
-        def ended(standing: Standing) -> list[str]:
+        def ended(standing: ReadinessState) -> list[str]:
             """Return the awaited nodes that have exited permanently."""
             silent = [f'{robot}/{CONSENSUS_NODE}' for robot in standing.silent]
             states = self._supervisor.states()
             return [label for label in (*silent, *standing.loading) if states[label].phase in _OVER]
 
-        def give_up(standing: Standing) -> bool:
+        def give_up(standing: ReadinessState) -> bool:
             waited_for = len(standing.loading) + len(standing.silent)
             in_vain = bool(standing.leader) and len(ended(standing)) == waited_for
             return bool(self._signals) or self._over() or in_vain
 
         said = ''
 
-        def late(standing: Standing) -> None:
+        def late(standing: ReadinessState) -> None:
             """Report the nodes that are not ready, whenever that changes."""
             nonlocal said
             why = self._why_late(standing, ended(standing))
@@ -302,7 +312,7 @@ class _Run:
         heard = f'{len(standing.heard)} of {len(topics)} robots'
         self._console.say(f'ready after {standing.elapsed:.1f} s: {heard}, {how}')
 
-    def _why_late(self, standing: Standing, gone: Sequence[str]) -> str:
+    def _why_late(self, standing: ReadinessState, gone: Sequence[str]) -> str:
         """Describe which nodes are not ready, and why."""
         heard = f'{len(standing.heard)} of {len(standing.heard + standing.silent)} robots heard'
         if gone:

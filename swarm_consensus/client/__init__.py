@@ -44,8 +44,7 @@ from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
 from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
-from swarm_consensus.protocols.crdt import Item as SharedItem
-from swarm_consensus.protocols.crdt import Kind as SharedKind
+from swarm_consensus.protocols.crdt import SharedItem, SharedKind
 from swarm_consensus.protocols.keyvalue import Item, ResultStatus
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus

@@ -11,7 +11,7 @@ from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited, iterated
 from swarm_consensus.client.values import Leadership, Members
-from swarm_consensus.client.watches import Stream, Watch
+from swarm_consensus.client.watches import Watch, WatchIterator
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.nodes.same_fields import from_message
@@ -78,7 +78,7 @@ class MemberChanges:
 class AdministrationMethods(ClientMethods):
     """`SwarmClient` methods for swarm membership."""
 
-    def member_changes(self) -> Stream[Member]:
+    def member_changes(self) -> WatchIterator[Member]:
         """Iterate over the states of all robots of the swarm, and then over each change."""
 
         def begin(push: Callable[[Member], None], group: CallbackGroup) -> Watch:

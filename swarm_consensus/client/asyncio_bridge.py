@@ -20,7 +20,7 @@ from rclpy.node import Node
 
 from swarm_consensus.client.errors import ClientClosedError
 from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.watches import BACKLOG_MAX, Stream, overrun
+from swarm_consensus.client.watches import BACKLOG_MAX, WatchIterator, overrun
 from swarm_consensus.nodes.executor import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 from swarm_consensus.nodes.participant import destroy_last_node
@@ -168,7 +168,7 @@ class Bridge:
         self._waiters.add(waiter)
         return waiter, lambda: thread.run(give_up, lambda _: None)
 
-    def iterate(self, start: Callable[[Any], Stream[T]]) -> AsyncIterator[T]:
+    def iterate(self, start: Callable[[Any], WatchIterator[T]]) -> AsyncIterator[T]:
         """
         Iterate over a stream that is created in the client thread.
 
@@ -178,7 +178,7 @@ class Bridge:
         loop = asyncio.get_running_loop()
         inbox: _Inbox[T] = _Inbox()
         self._inboxes.add(inbox)
-        begun: list[Stream[T]] = []
+        begun: list[WatchIterator[T]] = []
         failed = self.in_loop(inbox.end)
 
         def begin(client: Any) -> None:

@@ -27,11 +27,11 @@ from swarm_consensus.client.failover import Robots, watch_robots
 from swarm_consensus.client.given import maker, namespace_of
 from swarm_consensus.client.limits import refusal
 from swarm_consensus.client.loops import NodeLoop
-from swarm_consensus.client.open_calls import Calls
+from swarm_consensus.client.open_calls import OpenCalls
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.client.vendors import foreign
-from swarm_consensus.client.watches import Stream, Watch
+from swarm_consensus.client.watches import Watch, WatchIterator
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.message_fields import fit
@@ -71,7 +71,7 @@ class RobotConnection:
         self._prefixes = [f'{each.rstrip("/")}/' for each in found] or ['']
         self.topics = RobotTopics(node, self.robots, self._prefixes)
         self._discovery_timeout = discovery_timeout
-        self._calls = Calls(node, self.group)
+        self._calls = OpenCalls(node, self.group)
         self.loop = NodeLoop(node, self._calls)
         # Service clients by name, one per robot.
         self._clients: dict[str, list[Client]] = {}
@@ -357,7 +357,7 @@ class RobotConnection:
         begin: Callable[[Callable[[T], None], CallbackGroup], Watch],
         *,
         newest_only: bool = False,
-    ) -> Stream[T]:
+    ) -> WatchIterator[T]:
         """
         Return a watch as an iterator that is closed with the client.
 
@@ -368,7 +368,7 @@ class RobotConnection:
             self._watches.discard(stream)
             watch.close()
 
-        stream: Stream[T] = Stream(end, newest_only=newest_only, node=self.node)
+        stream: WatchIterator[T] = WatchIterator(end, newest_only=newest_only, node=self.node)
         with errors_to(stream.fail):
             watch = begin(stream.push, self.group)
         self._watches.add(stream)

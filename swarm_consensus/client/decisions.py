@@ -22,7 +22,7 @@ from swarm_consensus.client.values import (
     reading_from,
     with_stamp,
 )
-from swarm_consensus.client.watches import DecisionFilter, Stream, Watch, as_subscription
+from swarm_consensus.client.watches import DecisionFilter, Watch, WatchIterator, as_subscription
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.msg import SwarmStatus
@@ -194,7 +194,7 @@ class DecisionMethods(ClientMethods):
 
     def decisions(
         self, subject: str = '', *, past: bool | None = None, answered_only: bool = True
-    ) -> Stream[Decision]:
+    ) -> WatchIterator[Decision]:
         """
         Iterate over decisions as they arrive; see `on_decision` for the parameters.
 
@@ -242,7 +242,7 @@ class DecisionMethods(ClientMethods):
         """Call a function with the status of the swarm whenever it changes."""
         return self._watch_status(callback, self._connection.node.default_callback_group)
 
-    def statuses(self) -> Stream[RobotStatus]:
+    def statuses(self) -> WatchIterator[RobotStatus]:
         """
         Iterate over changes of the swarm status; a slow reader gets only the latest.
         """

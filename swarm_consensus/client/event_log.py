@@ -35,7 +35,7 @@ from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.matched_subscription import type_name
 from swarm_consensus.nodes.message_fields import utf8
 from swarm_consensus.nodes.stream_convert import page_from_response
-from swarm_consensus.protocols.event_log.records import Page
+from swarm_consensus.protocols.event_log.records import StreamPage
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 RAW_COUNT, RAW_TIMEOUT_S = 10_000, 10.0
@@ -229,18 +229,18 @@ class EventLog(ClientMethods):
 
     def _raw(
         self, stream: str, *, offset: int | None = None, since: float | None = None
-    ) -> PollingFuture[Page]:
+    ) -> PollingFuture[StreamPage]:
         """
         Read a page with all the record data that an MCAP file stores.
 
         :raises NoAnswerError: the robot does not have the stream, or does not answer.
         """
 
-        def convert(response: ReadRecords.Response) -> Page:
+        def convert(response: ReadRecords.Response) -> StreamPage:
             _page_from(response).raise_for_status()
             return page_from_response(response)
 
-        def unanswered(why: str) -> Page:
+        def unanswered(why: str) -> StreamPage:
             raise NoAnswerError('a stream', Status.UNKNOWN, why)
 
         request = _read_request(stream, offset, since, False, RAW_COUNT, 0.0)

@@ -20,7 +20,7 @@ from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.nodes.executor import make_context
 from swarm_consensus.nodes.offered_qos import playback_qos
 from swarm_consensus.nodes.participant import destroy_last_node
-from swarm_consensus.protocols.event_log.records import Reason, Record
+from swarm_consensus.protocols.event_log.records import Reason, StreamRecord
 from swarm_consensus.protocols.json_text import valid_json
 from swarm_consensus.protocols.values import replace
 
@@ -59,7 +59,7 @@ async def export(
             page = await log._raw(stream, offset=page.next)
 
 
-def _exported(record: Record) -> Record:
+def _exported(record: StreamRecord) -> StreamRecord:
     is_json = record.channel.encoding == 'json'
     return replace(record, data=valid_json(record.data)) if is_json else record
 

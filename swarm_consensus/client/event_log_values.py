@@ -11,7 +11,7 @@ from rclpy.serialization import deserialize_message
 from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.definitions import message_type
-from swarm_consensus.protocols.event_log.records import Missing, Record
+from swarm_consensus.protocols.event_log.records import Missing, StreamRecord
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import AppendRecords
 
@@ -138,7 +138,7 @@ def keys_of(key: str | Sequence[str], count: int) -> list[str]:
     return keys if any(keys) else []
 
 
-def record_from(record: Record) -> LogRecord:
+def record_from(record: StreamRecord) -> LogRecord:
     """Convert an internal record to a `LogRecord`."""
     channel = record.channel
     return LogRecord(

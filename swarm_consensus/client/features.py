@@ -24,7 +24,7 @@ MethodsT = TypeVar('MethodsT')
 TwinT = TypeVar('TwinT')
 
 
-class Feature(Generic[MethodsT, TwinT]):
+class ClientAttribute(Generic[MethodsT, TwinT]):
     """Descriptor that creates a feature's methods, or their asyncio twin, on first use."""
 
     def __init__(
@@ -39,7 +39,7 @@ class Feature(Generic[MethodsT, TwinT]):
         self._name = name
 
     @overload
-    def __get__(self, client: None, owner: type) -> Feature[MethodsT, TwinT]: ...
+    def __get__(self, client: None, owner: type) -> ClientAttribute[MethodsT, TwinT]: ...
     @overload
     def __get__(self, client: ClientMethods, owner: type) -> MethodsT: ...
     @overload
@@ -68,9 +68,9 @@ class Features:
     :ivar memory: the robots' memories.
     """
 
-    fleet = Feature(Fleet, AsyncioFleet)
-    shared = Feature(SharedState, AsyncioSharedState)
-    tasks = Feature(Tasks, AsyncioTasks)
-    objects = Feature(Objects, AsyncioObjects)
-    log = Feature(EventLog, AsyncioEventLog)
-    memory = Feature(Memories, AsyncioMemories)
+    fleet = ClientAttribute(Fleet, AsyncioFleet)
+    shared = ClientAttribute(SharedState, AsyncioSharedState)
+    tasks = ClientAttribute(Tasks, AsyncioTasks)
+    objects = ClientAttribute(Objects, AsyncioObjects)
+    log = ClientAttribute(EventLog, AsyncioEventLog)
+    memory = ClientAttribute(Memories, AsyncioMemories)

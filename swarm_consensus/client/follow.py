@@ -16,7 +16,7 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.client.connection import RobotConnection
 from swarm_consensus.client.errors import RobotNotFoundError
 from swarm_consensus.client.loops import Deadline, Job, Loop
-from swarm_consensus.client.watches import Stream, Watch
+from swarm_consensus.client.watches import Watch, WatchIterator
 from swarm_consensus.msg import SwarmStatus
 
 T = TypeVar('T')
@@ -144,7 +144,7 @@ def followed(
     read: Read[T],
     wanted: Callable[[T], bool],
     **rules: Any,
-) -> Stream[T]:
+) -> WatchIterator[T]:
     """
     Return an iterator over the current states and each later change.
 

@@ -229,7 +229,7 @@ def _knows_the_log(request: Future[RobotStatus]) -> bool:
     return status.guest or (status.has_quorum and bool(status.leader))
 
 
-class Choice(Protocol):
+class DecisionFilter(Protocol):
     """Selects the published decisions that a watch forwards; see `InForce`."""
 
     @property
@@ -248,7 +248,7 @@ class Choice(Protocol):
 
 def watch_chosen(
     connection: RobotConnection,
-    chosen: Choice,
+    chosen: DecisionFilter,
     callback: Callable[[Decision], object],
     convert: Callable[[DecisionMessage], Decision | None],
     group: CallbackGroup,

@@ -21,7 +21,7 @@ from swarm_consensus.client.loops import Job
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, asked, iterated, unchanged
-from swarm_consensus.client.watches import Stream, Watch, as_subscription
+from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation
@@ -302,7 +302,7 @@ class KeyValueMethods(ClientMethods):
         group = self._connection.node.default_callback_group
         return self._watch_keys(callback, group, prefix, from_index)
 
-    def key_events(self, prefix: str = '', *, from_index: int = 1) -> Stream[KeyEvent]:
+    def key_events(self, prefix: str = '', *, from_index: int = 1) -> WatchIterator[KeyEvent]:
         """
         Iterate over key changes as they arrive; see `on_key_event` for the parameters.
 

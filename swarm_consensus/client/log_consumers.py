@@ -38,7 +38,7 @@ def is_away(page: LogPage) -> bool:
     return page.status is Status.UNKNOWN or page.reason == INACTIVE
 
 
-class Keys(Protocol):
+class ConsumerKeys(Protocol):
     """The key-value store methods that a consumer needs."""
 
     def get(self, key: str) -> Awaitable[KeyRange]: ...
@@ -49,10 +49,10 @@ class Keys(Protocol):
     def lock(self, key: str, *, ttl: float, hang_timeout: float) -> Lock: ...
 
 
-class Log(Protocol):
+class ConsumerLog(Protocol):
     """The event log methods that a consumer needs."""
 
-    def of(self, robot: str) -> Log: ...
+    def of(self, robot: str) -> ConsumerLog: ...
     def read(
         self,
         stream: str,
@@ -72,7 +72,7 @@ class Sources:
     :param others: robots that may have a copy; '' is the client's robot.
     """
 
-    def __init__(self, log: Log, stream: str, robot: str, others: Sequence[str]) -> None:
+    def __init__(self, log: ConsumerLog, stream: str, robot: str, others: Sequence[str]) -> None:
         self._log = log
         self._stream = stream
         self._robot = robot
@@ -98,14 +98,14 @@ class Sources:
         return LogPage(Status.UNKNOWN, f'nobody has the records of {self._robot} now')
 
 
-class Place:
+class ConsumerPosition:
     """
     A consumer's position in the stream of one robot.
 
     :ivar next: offset after the last delivered record; None if there was none yet.
     """
 
-    def __init__(self, keys: Keys, loop: Loop, key: str) -> None:
+    def __init__(self, keys: ConsumerKeys, loop: Loop, key: str) -> None:
         self._keys = keys
         self._loop = loop
         self._key = key
@@ -168,8 +168,8 @@ class Consumer(AsyncIterator[LogRecord]):
 
     def __init__(
         self,
-        log: Log,
-        keys: Keys,
+        log: ConsumerLog,
+        keys: ConsumerKeys,
         loop: Loop,
         stream: str,
         name: str,
@@ -190,7 +190,7 @@ class Consumer(AsyncIterator[LogRecord]):
         self._member = self._lock(self._own)
         self._jobs: list[Job[None]] = []
         self._assigned: frozenset[str] = frozenset()
-        self._places: dict[str, Place] = {}
+        self._places: dict[str, ConsumerPosition] = {}
         # Pending deliveries: robot, record or error, and a future that is set once it is processed.
         self._ready: deque[tuple[str, LogRecord | Exception, Any]] = deque()
         self._taken: Any = None
@@ -283,7 +283,7 @@ class Consumer(AsyncIterator[LogRecord]):
 
     async def _read(self, robot: str) -> None:
         sources = Sources(self._log, self._stream, robot, ['', *self._robots])
-        place = Place(self._keys, self._loop, self._prefix + robot)
+        place = ConsumerPosition(self._keys, self._loop, self._prefix + robot)
         await place.take()
         self._places[robot] = place
         offset = place.next

@@ -21,7 +21,7 @@ from swarm_consensus.protocols.values import value
 SHARED = '@shared'
 
 
-class Keys(Protocol):
+class EpochKeys(Protocol):
     """The key-value store methods that a shared stream needs."""
 
     def get(self, key: str) -> Awaitable[KeyRange]: ...
@@ -57,7 +57,7 @@ class Epoch:
 
 
 @value
-class Progress:
+class ProducerProgress:
     """
     Progress of a producer in a shared stream.
 
@@ -72,7 +72,7 @@ class Progress:
 class Epochs:
     """The keys of one shared stream. Calls raise NoAnswerError if the swarm does not answer."""
 
-    def __init__(self, keys: Keys, stream: str) -> None:
+    def __init__(self, keys: EpochKeys, stream: str) -> None:
         self._keys = keys
         self._prefix = f'log/{SHARED}/{stream}/'
         self._head = f'{self._prefix}head'
@@ -107,12 +107,12 @@ class Epochs:
             return False
         return change.raise_for_status().done
 
-    async def progress(self, producer: str) -> Progress | None:
+    async def progress(self, producer: str) -> ProducerProgress | None:
         """Return a producer's stored progress, or None if it has never written."""
         fields, version = await self._get(f'{self._prefix}producers/{producer}')
-        return Progress(*fields) if version else None
+        return ProducerProgress(*fields) if version else None
 
-    async def note(self, producer: str, progress: Progress) -> None:
+    async def note(self, producer: str, progress: ProducerProgress) -> None:
         """Store a producer's progress."""
         text = json.dumps([progress.next, progress.seen])
         (await self._keys.put(f'{self._prefix}producers/{producer}', text)).raise_for_status()

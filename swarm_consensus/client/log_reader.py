@@ -14,7 +14,7 @@ from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.event_log.records import Reason
 
 
-class Calls(Protocol):
+class ReaderClient(Protocol):
     """The client method that `LogReader` needs."""
 
     def read(
@@ -37,7 +37,7 @@ class LogReader(AsyncIterator[LogRecord]):
 
     def __init__(
         self,
-        calls: Calls,
+        calls: ReaderClient,
         loop: Loop,
         stream: str,
         offset: int | None,

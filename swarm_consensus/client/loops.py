@@ -20,7 +20,7 @@ from rclpy.task import Future
 
 from swarm_consensus.client.calls import TICK_S
 from swarm_consensus.client.errors import ClientClosedError
-from swarm_consensus.client.open_calls import Calls
+from swarm_consensus.client.open_calls import OpenCalls
 from swarm_consensus.client.polling_future import PollingFuture
 
 T = TypeVar('T')
@@ -115,7 +115,7 @@ class NodeLoop:
     :param calls: the client's pending calls, whose timer also drives sleeps.
     """
 
-    def __init__(self, node: Node, calls: Calls) -> None:
+    def __init__(self, node: Node, calls: OpenCalls) -> None:
         self._node = node
         self._calls = calls
 

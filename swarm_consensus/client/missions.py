@@ -33,7 +33,7 @@ from swarm_consensus.client.mission_values import (
 )
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited, iterated, played
-from swarm_consensus.client.watches import Stream
+from swarm_consensus.client.watches import WatchIterator
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import MissionState
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
@@ -228,7 +228,9 @@ class MissionMethods(ClientMethods):
             timeout,
         )
 
-    def mission_changes(self, prefix: str = '', *, past: bool = False) -> Stream[MissionReport]:
+    def mission_changes(
+        self, prefix: str = '', *, past: bool = False
+    ) -> WatchIterator[MissionReport]:
         """
         Iterate over the states of all missions that have not ended, and then over each change.
 

@@ -12,7 +12,7 @@ from swarm_consensus.client.answers import Answer
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited, iterated
-from swarm_consensus.client.watches import Stream, Watch, as_subscription
+from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.msg import MapObject as MapObjectMessage
 from swarm_consensus.msg import ObjectMap
@@ -192,7 +192,7 @@ class Objects(ClientMethods):
         """
         return self._watch(callback, self._connection.node.default_callback_group)
 
-    def changes(self, *, moved: float = 0.1) -> Stream[ObjectChange]:
+    def changes(self, *, moved: float = 0.1) -> WatchIterator[ObjectChange]:
         """
         Iterate over the objects in the map, and then over each change.
 

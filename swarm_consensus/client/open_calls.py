@@ -22,7 +22,7 @@ from swarm_consensus.client.polling_future import PollingFuture
 T = TypeVar('T')
 
 
-class Pause(Call[None]):
+class Delay(Call[None]):
     """
     A call that only waits for a given time.
 
@@ -54,7 +54,7 @@ class Pause(Call[None]):
         """Do nothing; a pause has no pending requests."""
 
 
-class Calls:
+class OpenCalls:
     """
     The pending calls of a client.
 
@@ -101,7 +101,7 @@ class Calls:
 
     def pause(self, seconds: float) -> PollingFuture[None]:
         """Return a future that completes after a delay, in the client's callback group."""
-        return self.start(Pause(seconds))
+        return self.start(Delay(seconds))
 
     def _tick(self) -> None:
         with self._lock:

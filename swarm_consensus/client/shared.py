@@ -18,7 +18,7 @@ from swarm_consensus.client.shared_values import (
     reading_from,
 )
 from swarm_consensus.client.twins import Twin, awaited, iterated
-from swarm_consensus.client.watches import Stream, Watch
+from swarm_consensus.client.watches import Watch, WatchIterator
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.srv import SharedChange, SharedRead
@@ -179,7 +179,7 @@ class SharedState(ClientMethods):
         """
         return self._watch(callback, self._connection.node.default_callback_group, prefix)
 
-    def changes(self, prefix: str = '') -> Stream[SharedEvent]:
+    def changes(self, prefix: str = '') -> WatchIterator[SharedEvent]:
         """
         Iterate over changes as the robot receives them; see `on_change`.
 

@@ -16,10 +16,10 @@ from swarm_consensus.client.log_epochs import SHARED, Epochs
 from swarm_consensus.client.log_producers import Lanes
 from swarm_consensus.client.log_reader import LogReader
 from swarm_consensus.client.loops import Deadline, Loop
-from swarm_consensus.client.shared_streams import Log, SharedAppend, SharedStream, as_written
+from swarm_consensus.client.shared_streams import RobotLog, SharedAppend, SharedStream, as_written
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.stream_convert import channel_of
-from swarm_consensus.protocols.event_log.records import Page, Reason, Record
+from swarm_consensus.protocols.event_log.records import Reason, StreamPage, StreamRecord
 
 # Interval at which a waiting reader polls for new records.
 POLL_S = 0.1
@@ -34,7 +34,7 @@ class SharedLog:
     The methods match those of `swarm.log`. Each requires a majority of the swarm.
     """
 
-    def __init__(self, log: Log, keys: Any, loop: Loop, robots: Sequence[str]) -> None:
+    def __init__(self, log: RobotLog, keys: Any, loop: Loop, robots: Sequence[str]) -> None:
         if isinstance(robots, str) or not robots or not all(robots):
             raise ValueError(f'robots is {robots!r}, give a list of the robots of the streams')
         self._log = log
@@ -153,19 +153,19 @@ class SharedLog:
 
     async def _raw(
         self, stream: str, *, offset: int | None = None, since: float | None = None
-    ) -> Page:
+    ) -> StreamPage:
         """Read a page with all the record data that an MCAP file stores; see `EventLog._raw`."""
         page = (await self.read(stream, offset=offset, since=since)).raise_for_status()
         kinds = {(x.topic, x.encoding, x.type) for x in page.records}
         channels = {kind: channel_of(*kind) for kind in kinds}
         records = [
-            Record(
+            StreamRecord(
                 *(x.offset, x.time_ns, x.published_ns, x.data),
                 *(channels[x.topic, x.encoding, x.type], x.key),
             )
             for x in page.records
         ]
-        return Page(tuple(records), page.next, page.end, page.missing)
+        return StreamPage(tuple(records), page.next, page.end, page.missing)
 
     def _stream(self, name: str) -> SharedStream:
         if name not in self._streams:

@@ -18,7 +18,7 @@ from swarm_consensus.client import log_consumers
 from swarm_consensus.client.errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord
 from swarm_consensus.client.log_consumers import PAUSE_S, Sources, is_away
-from swarm_consensus.client.log_epochs import Epoch, Epochs, Progress
+from swarm_consensus.client.log_epochs import Epoch, Epochs, ProducerProgress
 from swarm_consensus.client.loops import Deadline, Loop
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.runtime_requests import INACTIVE
@@ -27,10 +27,10 @@ from swarm_consensus.protocols.event_log.records import Missing
 SCAN_COUNT = 10_000
 
 
-class Log(log_consumers.Log, Protocol):
+class RobotLog(log_consumers.ConsumerLog, Protocol):
     """The event log methods that a shared stream needs."""
 
-    def of(self, robot: str) -> Log: ...
+    def of(self, robot: str) -> RobotLog: ...
     def append(
         self, stream: str, data: Any, *, key: Sequence[str], producer: str, number: int
     ) -> Awaitable[AppendedRecords]: ...
@@ -43,7 +43,7 @@ class SharedStream:
     :param robots: robots that may lead the stream or hold copies of it.
     """
 
-    def __init__(self, log: Log, epochs: Epochs, name: str, robots: Sequence[str]) -> None:
+    def __init__(self, log: RobotLog, epochs: Epochs, name: str, robots: Sequence[str]) -> None:
         self.epochs = epochs
         self._log = log
         self._name = name
@@ -164,7 +164,7 @@ class SharedAppend:
         self._number = number
         self._records = records
         self._lasting = lasting
-        self._progress: Progress | None = None
+        self._progress: ProducerProgress | None = None
         # Leader of the next epoch, by the token of the epoch that it replaces.
         self._successors = {Epoch().token: stream.successor('')}
         self._refused: set[str] = set()
@@ -225,7 +225,7 @@ class SharedAppend:
                 self._successors.pop(head.token, None)
             return None
         if self._lasting:
-            done = Progress(self._number + len(self._records), first + len(left))
+            done = ProducerProgress(self._number + len(self._records), first + len(left))
             await self._epochs.note(self._producer, done)
         offset = self._offset if there else first
         return AppendedRecords(Status.DECIDED, '', offset, there + answer.repeated)
@@ -240,14 +240,14 @@ class SharedAppend:
                 return False
         return True
 
-    async def _catch_up(self, head: Epoch, end: int) -> Progress:
+    async def _catch_up(self, head: Epoch, end: int) -> ProducerProgress:
         """Return the producer's progress in the records before offset `end`."""
         if self._progress is None and self._lasting:
             self._progress = await self._epochs.progress(self._producer)
             if self._progress is None:
                 # Store a start position, in case the producer dies during its first append.
-                await self._epochs.note(self._producer, Progress(0, head.end))
-        self._progress = self._progress or Progress(0, head.end)
+                await self._epochs.note(self._producer, ProducerProgress(0, head.end))
+        self._progress = self._progress or ProducerProgress(0, head.end)
         while self._progress.seen < end:
             page = await self._stream.page(head, self._progress.seen, SCAN_COUNT)
             following = self._progress.next
@@ -257,7 +257,7 @@ class SharedAppend:
                     following = max(following, int(number) + 1)
                     if int(number) == self._number:
                         self._offset = record.offset
-            self._progress = Progress(following, page.next)
+            self._progress = ProducerProgress(following, page.next)
         return self._progress
 
     async def _failed(

@@ -8,7 +8,7 @@ from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.nodes.shared_convert import item_from_message
-from swarm_consensus.protocols.crdt import Item, Kind
+from swarm_consensus.protocols.crdt import SharedItem, SharedKind
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import SharedChange, SharedRead
 
@@ -43,21 +43,21 @@ class _Items:
 
     __slots__ = ()
 
-    items: tuple[Item, ...]
+    items: tuple[SharedItem, ...]
 
-    def _of(self, kind: Kind) -> Item | None:
+    def _of(self, kind: SharedKind) -> SharedItem | None:
         return next((item for item in self.items if item.kind is kind), None)
 
     @property
     def value(self) -> bytes | None:
         """Return the value of the last-writer-wins register, or None if there is none."""
-        item = self._of(Kind.REGISTER)
+        item = self._of(SharedKind.REGISTER)
         return None if item is None else item.values[0]
 
     @property
     def values(self) -> tuple[bytes, ...]:
         """Return the concurrent values of the multi-value register, sorted."""
-        item = self._of(Kind.MULTI)
+        item = self._of(SharedKind.MULTI)
         return () if item is None else item.values
 
     @property
@@ -66,14 +66,14 @@ class _Items:
         return frozenset(
             value
             for item in self.items
-            if item.kind in (Kind.ADD_SET, Kind.GROW_SET)
+            if item.kind in (SharedKind.ADD_SET, SharedKind.GROW_SET)
             for value in item.values
         )
 
     @property
     def count(self) -> int:
         """Return the value of the counter, or 0 if there is none."""
-        item = self._of(Kind.COUNTER)
+        item = self._of(SharedKind.COUNTER)
         return 0 if item is None else item.count
 
 
@@ -91,7 +91,7 @@ class SharedReading(_Items, Answer):
 
     status: Status
     reason: str
-    items: tuple[Item, ...] = ()
+    items: tuple[SharedItem, ...] = ()
     more: bool = False
 
 
@@ -117,11 +117,11 @@ class SharedEvent(_Items):
     """
 
     key: str
-    items: tuple[Item, ...] = ()
+    items: tuple[SharedItem, ...] = ()
     missed: bool = False
 
 
-def _items(messages: Iterable[object]) -> tuple[Item, ...]:
+def _items(messages: Iterable[object]) -> tuple[SharedItem, ...]:
     return tuple(map(item_from_message, messages))
 
 

@@ -16,7 +16,7 @@ from typing import Any, Protocol
 from swarm_consensus.client.errors import SwarmClientError
 from swarm_consensus.client.keyvalue_values import KeyRange
 from swarm_consensus.client.loops import Deadline, Job, Loop, ended, finally_await, race
-from swarm_consensus.client.watches import Stream
+from swarm_consensus.client.watches import WatchIterator
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.protocols.tasks import REASON_CHARACTERS_MAX, ReportKind
@@ -96,7 +96,7 @@ class ReportAnswer:
 class WorkerCalls(Protocol):
     """The client methods that the worker needs."""
 
-    def _orders(self) -> Stream[TaskOrder]:
+    def _orders(self) -> WatchIterator[TaskOrder]:
         """Iterate over the robot's task orders."""
 
     def _tell(self, state: WorkerState) -> Awaitable[None]:

@@ -22,7 +22,7 @@ from swarm_consensus.client.task_worker import (
     WorkerCalls,
 )
 from swarm_consensus.client.twins import Twin, awaited, iterated, played
-from swarm_consensus.client.watches import Stream
+from swarm_consensus.client.watches import WatchIterator
 from swarm_consensus.decision.task_data import data_key
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import Task as TaskMessage
@@ -264,7 +264,7 @@ class Tasks(ClientMethods):
             timeout=timeout,
         )
 
-    def changes(self, prefix: str = '', *, past: bool = False) -> Stream[TaskState]:
+    def changes(self, prefix: str = '', *, past: bool = False) -> WatchIterator[TaskState]:
         """
         Iterate over the states of all tasks that have not ended, and then over each change.
 
@@ -358,7 +358,7 @@ class Tasks(ClientMethods):
 
         return self._play(_serve, handler, state, moved)
 
-    def _orders(self) -> Stream[TaskOrder]:
+    def _orders(self) -> WatchIterator[TaskOrder]:
         """Iterate over the robot's task orders."""
         return self._connection.stream(
             lambda push, group: self._connection.listen(

@@ -19,7 +19,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar, get_args
 from swarm_consensus.client.asyncio_bridge import Bridge
 from swarm_consensus.client.loops import AsyncioLoop, Loop
 from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.watches import Stream
+from swarm_consensus.client.watches import WatchIterator
 
 OriginT = TypeVar('OriginT')
 P = ParamSpec('P')
@@ -120,7 +120,7 @@ def unchanged(method: Callable[Concatenate[OriginT, P], T]) -> Callable[Concaten
 
 
 def iterated(
-    method: Callable[Concatenate[OriginT, P], Stream[T]],
+    method: Callable[Concatenate[OriginT, P], WatchIterator[T]],
 ) -> Callable[Concatenate[Twin, P], AsyncIterator[T]]:
     """
     Return the twin of a method that returns a stream.

@@ -98,7 +98,7 @@ class Watch:
         self._stop()
 
 
-class Stream(Watch, AsyncIterator[T], Generic[T]):
+class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
     """
     A watch as an async iterator for coroutines that an rclpy executor runs.
 

@@ -27,7 +27,7 @@ _LINE_BYTES_MAX = 16_384
 
 
 @value
-class Command:
+class ProcessCommand:
     """
     A command to run as a child process.
 
@@ -83,7 +83,7 @@ def _before_exec(signals_wait: bool) -> Callable[[], None]:
 
 
 def _started(
-    command: Command, server: ForkServer | None
+    command: ProcessCommand, server: ForkServer | None
 ) -> subprocess.Popen[bytes] | ForkedProcess:
     environment = {**os.environ, 'PYTHONUNBUFFERED': '1', **command.environment}
     # LD_PRELOAD has no effect on a forked process, whose libraries are already loaded.
@@ -114,7 +114,7 @@ class ChildProcess:
     :raises OSError: the program cannot be started.
     """
 
-    def __init__(self, command: Command, server: ForkServer | None = None) -> None:
+    def __init__(self, command: ProcessCommand, server: ForkServer | None = None) -> None:
         self._popen = _started(command, server)
         assert self._popen.stdout is not None
         self._pipe = self._popen.stdout

@@ -7,7 +7,7 @@ from enum import Enum
 from swarm_consensus.protocols.values import value
 
 
-class Kind(Enum):
+class NameKind(Enum):
     """Kind of interface that a name refers to."""
 
     TOPIC = 'topic'
@@ -39,7 +39,7 @@ class Name:
 
     key: str
     name: str
-    kind: Kind
+    kind: NameKind
     type: str
     ends: tuple[tuple[str, End], ...]
     description: str

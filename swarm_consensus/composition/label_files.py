@@ -11,7 +11,7 @@ from swarm_consensus.composition.problems import Problem
 from swarm_consensus.composition.schema import CONSENSUS
 from swarm_consensus.composition.subject_parameters import serving
 from swarm_consensus.composition.swarm_paths import missing, resolve
-from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tree
+from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.decision.policy import labels_max
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct, read_label_file
@@ -91,12 +91,12 @@ class LabelFiles:
         return [file for file in dict.fromkeys(files) if not missing(file)]
 
     def _walk(self, tree: Tree, path: str) -> Tree:
-        if isinstance(tree, Items):
+        if isinstance(tree, YamlList):
             items = (self._walk(item, f'{path}[{n}]') for n, item in enumerate(tree.items))
             return replace(tree, items=tuple(items))
         if isinstance(tree, Text):
             return tree
-        fields: list[Field] = []
+        fields: list[YamlField] = []
         for field in tree:
             if field.key != KEY or not isinstance(field.value, Text):
                 fields.append(replace(field, value=self._walk(field.value, f'{path}.{field.key}')))
@@ -109,7 +109,7 @@ class LabelFiles:
                 fields += self._labels(field, field.value.text, path)
         return replace(tree, fields=tuple(fields))
 
-    def _labels(self, field: Field, name: str, path: str) -> list[Field]:
+    def _labels(self, field: YamlField, name: str, path: str) -> list[YamlField]:
         try:
             labels = read_labels(resolve(name, self._folder))
         except ValueError as error:
@@ -119,7 +119,7 @@ class LabelFiles:
         if path.startswith('subjects.'):
             labels = distinct(labels)
         items = tuple(Text(label, True, False, field.line) for label in labels)
-        return [Field('labels', Items(items, field.line), field.line)]
+        return [YamlField('labels', YamlList(items, field.line), field.line)]
 
 
 def _recorded_labels(models: list[Path], draft: SwarmDraft) -> tuple[str, ...]:

@@ -11,7 +11,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.composition import cyclone
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 
 _RANGES = {
     'localhost': 'LOCALHOST',
@@ -82,7 +82,7 @@ LOCALHOST_PARTICIPANTS_MAX = 32
 _ROS_DEFAULT = 'rmw_fastrtps_cpp'
 
 
-def without_shared_memory(network: Network) -> Network:
+def without_shared_memory(network: NetworkSettings) -> NetworkSettings:
     """
     Return the network for a node without image input: UDP only, unless the user chose a transport.
 
@@ -112,7 +112,7 @@ def asks_this_host_alone() -> bool:
     return any(_ASK_THIS_HOST.encode() in path.read_bytes() for path in readable)
 
 
-def environment(network: Network, robots: int = 0) -> dict[str, str]:
+def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     """
     Return the environment variables of a node.
 
@@ -142,7 +142,7 @@ def environment(network: Network, robots: int = 0) -> dict[str, str]:
     return variables
 
 
-def files(network: Network, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
+def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
     """
     Return the variables that must point to a file, each with the file's content.
 
@@ -184,30 +184,30 @@ def _asks_peers(environ: Mapping[str, str]) -> bool:
     )
 
 
-def _interface(network: Network) -> str:
+def _interface(network: NetworkSettings) -> str:
     """Return the interface to which a profile must restrict Fast DDS, or ''."""
     return _LOOPBACK if _loopback_profile(network) else network.interface
 
 
-def _describes_transports(network: Network) -> bool:
+def _describes_transports(network: NetworkSettings) -> bool:
     """Return whether our Fast DDS profile defines the transports."""
     if _interface(network) or network.transport == _LOCALHOST_UDP:
         return True
     return _reaches_out(network) and not _user_has_profile() and not os.environ.get(_BUILTIN)
 
 
-def _reaches_out(network: Network) -> bool:
+def _reaches_out(network: NetworkSettings) -> bool:
     """Return whether other hosts are reached over transports that a profile can define."""
     # With the other ranges, rmw_fastrtps defines its own transports regardless of the profile.
     return network.discovery in ('subnet', 'system_default')
 
 
-def _stays_here(network: Network) -> bool:
+def _stays_here(network: NetworkSettings) -> bool:
     """Return whether all traffic stays on this host."""
     return network.discovery in ('localhost', 'off') and not network.static_peers
 
 
-def _announcement_s(network: Network, robots: int) -> float:
+def _announcement_s(network: NetworkSettings, robots: int) -> float:
     """Return the period of a participant's discovery announcements, s."""
     if network.static_peers:
         return ANNOUNCEMENT_S_MAX
@@ -231,7 +231,9 @@ def _profile_variables() -> tuple[str, ...]:
     return FASTDDS_PROFILES[:1] if major >= _KILTED_RCLPY else FASTDDS_PROFILES[1:]
 
 
-def warnings(network: Network, nodes: int, robots: int, sysctl: Path = _SYSCTL) -> list[str]:
+def warnings(
+    network: NetworkSettings, nodes: int, robots: int, sysctl: Path = _SYSCTL
+) -> list[str]:
     """
     Return warnings about this machine's limits for a swarm, each with its fix.
 
@@ -242,7 +244,7 @@ def warnings(network: Network, nodes: int, robots: int, sysctl: Path = _SYSCTL) 
     return [text for text in (_crowded(network, nodes), _cramped(network, robots, sysctl)) if text]
 
 
-def unasked(network: Network, environ: Mapping[str, str] = os.environ) -> str:
+def unasked(network: NetworkSettings, environ: Mapping[str, str] = os.environ) -> str:
     """Return a hint if this shell's middleware cannot call the robots' services, or ''."""
     theirs, ours = network.middleware, environ.get('RMW_IMPLEMENTATION') or _ROS_DEFAULT
     if theirs == 'default' or theirs.removesuffix('_cpp') in ours:
@@ -253,7 +255,7 @@ def unasked(network: Network, environ: Mapping[str, str] = os.environ) -> str:
     )
 
 
-def _cramped(network: Network, robots: int, sysctl: Path) -> str:
+def _cramped(network: NetworkSettings, robots: int, sysctl: Path) -> str:
     """Return a hint if unreachable robots could block traffic to reachable ones, or ''."""
     if _stays_here(network):
         return ''
@@ -272,7 +274,7 @@ def _cramped(network: Network, robots: int, sysctl: Path) -> str:
     )
 
 
-def _crowded(network: Network, nodes: int) -> str:
+def _crowded(network: NetworkSettings, nodes: int) -> str:
     """Return a hint if this machine has too many nodes for discovery to work, or ''."""
     at_risk = network.discovery == 'localhost' and not _loopback_profile(network)
     if not at_risk or network.middleware == 'rmw_cyclonedds_cpp':
@@ -285,7 +287,7 @@ def _crowded(network: Network, nodes: int) -> str:
     )
 
 
-def _loopback_profile(network: Network) -> bool:
+def _loopback_profile(network: NetworkSettings) -> bool:
     """Return whether a Fast DDS profile, not the discovery range, enforces loopback."""
     return (
         network.discovery == 'localhost'
@@ -294,7 +296,7 @@ def _loopback_profile(network: Network) -> bool:
     )
 
 
-def _cyclone(network: Network, robots: int) -> dict[str, str]:
+def _cyclone(network: NetworkSettings, robots: int) -> dict[str, str]:
     if network.discovery == 'localhost' and not network.static_peers:
         return {'CYCLONEDDS_URI': cyclone.loopback()}
     # Cyclone uses the later of two values, so the user's settings take precedence.
@@ -325,7 +327,7 @@ def _is_address(interface: str) -> bool:
     return True
 
 
-def _discovery(network: Network, robots: int) -> str:
+def _discovery(network: NetworkSettings, robots: int) -> str:
     """Return the Fast DDS profile XML for the announcement period and destinations."""
     text = _ASK_THIS_HOST if network.transport == _LOCALHOST_UDP else ''
     if robots:
@@ -376,7 +378,7 @@ def _fastdds_profile(descriptors: str, used: str, hears_itself: bool, discovery:
     )
 
 
-def _transports(network: Network) -> tuple[str, str]:
+def _transports(network: NetworkSettings) -> tuple[str, str]:
     """Return the XML of the transport descriptors, and the participant XML that uses them."""
     interface = _interface(network)
     details = ''

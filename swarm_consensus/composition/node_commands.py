@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 import sys
 
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import prepare
 
@@ -17,7 +17,7 @@ def node_commands(
     *,
     log_level: str = '',
     environment: Mapping[str, str] | None = None,
-) -> list[Command]:
+) -> list[ProcessCommand]:
     """
     Write the parameter files of nodes and return the commands that run them.
 
@@ -33,7 +33,7 @@ def node_commands(
         prepared = prepare(spec, folder)
         module = f'{spec.package}.{spec.room}.{spec.executable}'
         commands.append(
-            Command(
+            ProcessCommand(
                 label=spec.label,
                 robot=spec.robot,
                 arguments=(sys.executable, '-m', module, *prepared.ros_arguments(log_level)),

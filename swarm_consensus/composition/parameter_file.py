@@ -9,7 +9,7 @@ from pathlib import Path
 from swarm_consensus.composition import middleware
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter import Value
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 from swarm_consensus.protocols.values import value
 
 
@@ -100,7 +100,7 @@ def prepare(spec: NodeSpec, folder: Path) -> Prepared:
     return Prepared(spec, parameter_file, environment)
 
 
-def tool_environment(network: Network, folder: Path) -> dict[str, str]:
+def tool_environment(network: NetworkSettings, folder: Path) -> dict[str, str]:
     """
     Return the environment that lets a third-party program reach the robots.
 

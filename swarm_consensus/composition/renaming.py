@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from swarm_consensus.composition.graph_name import Kind, Name
+from swarm_consensus.composition.graph_name import Name, NameKind
 from swarm_consensus.composition.parameter import Parameter, Value
 from swarm_consensus.composition.topics import NAMES
 
@@ -55,7 +55,7 @@ def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str
         new = str(values.get('name', ''))
         if new and name.name.startswith('~/') and not new.startswith('/'):
             new = f'~/{new}'
-        parts = _ACTION_PARTS if name.kind is Kind.ACTION else ('',)
+        parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
         rules += [(name.name + part, new + part) for part in parts if new]
     return tuple(rules)
 
@@ -73,7 +73,7 @@ def remappings_of_all(
     rules: list[tuple[str, str]] = []
     for name, values in _used(executable, settings):
         if values.get('name'):
-            parts = _ACTION_PARTS if name.kind is Kind.ACTION else ('',)
+            parts = _ACTION_PARTS if name.kind is NameKind.ACTION else ('',)
             for space in ('',) if name.name.startswith('/') else spaces:
                 old, new = (resolved(name.key, space, each) for each in ({}, settings))
                 rules += [(old + part, new + part) for part in parts]

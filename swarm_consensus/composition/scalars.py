@@ -14,7 +14,7 @@ import re
 from swarm_consensus.composition.parameter import Parameter, Value
 from swarm_consensus.composition.quantities import read_quantity
 from swarm_consensus.composition.value_check import check_value, describe_type, element_type
-from swarm_consensus.composition.yaml_tree import Fields, Items, Text, Tree
+from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlList
 
 # Matches numbers that could be an integer with thousands separators or a decimal fraction.
 _GROUPED = re.compile(r'([+-]?\d{1,3}(?:\.\d{3})+)\s*([A-Za-z%/]*)')
@@ -32,7 +32,7 @@ def read_value(parameter: Parameter, tree: Tree, path: str) -> Value:
     """
     named = replace(parameter, name=path)
     if isinstance(parameter.default, list):
-        if not isinstance(tree, Items):
+        if not isinstance(tree, YamlList):
             raise ValueError(f'{path} is {_kind(tree)}, but must be {describe_type(named)}')
         # Check elements individually, so that errors include the list index.
         element = replace(parameter, default=_example(element_type(parameter)))
@@ -97,7 +97,7 @@ def _number(parameter: Parameter, text: str) -> Decimal | None:
 
 
 def _kind(tree: Tree) -> str:
-    if isinstance(tree, Items):
+    if isinstance(tree, YamlList):
         return 'a list'
     if isinstance(tree, Fields):
         return 'a mapping'

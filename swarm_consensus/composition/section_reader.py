@@ -9,7 +9,7 @@ from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.problems import Problem, did_you_mean, listed
 from swarm_consensus.composition.scalars import read_value
 from swarm_consensus.composition.schema import Section, home_of
-from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tree
+from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 
 
 class SectionReader:
@@ -27,7 +27,7 @@ class SectionReader:
         """Return a tree as a mapping; empty is allowed, and other types are recorded as errors."""
         if isinstance(tree, Fields):
             return tree
-        if isinstance(tree, Items):
+        if isinstance(tree, YamlList):
             self.note(tree.line, f'{path} is a list, but must be a mapping (`key: value`)')
         elif not tree.empty:
             self.note(tree.line, f'{path} is "{tree.text}", but must be a mapping (`key: value`)')
@@ -35,7 +35,7 @@ class SectionReader:
 
     def items(self, tree: Tree, path: str) -> tuple[Tree, ...]:
         """Return a list's items; empty is allowed, and other types are recorded as errors."""
-        if isinstance(tree, Items):
+        if isinstance(tree, YamlList):
             return tree.items
         if isinstance(tree, Fields):
             self.note(tree.line, f'{path} is a mapping, but must be a list; begin it with `- `')
@@ -66,7 +66,7 @@ class SectionReader:
         self._collect(self.fields(tree, path), section, '', path, besides, found)
         return found
 
-    def unknown(self, field: Field, path: str, known: Iterable[str]) -> None:
+    def unknown(self, field: YamlField, path: str, known: Iterable[str]) -> None:
         """Record an unknown or misplaced key."""
         place = f'{path}.{field.key}' if path else field.key
         names = list(known)
@@ -109,7 +109,7 @@ class SectionReader:
 
     def _one(
         self,
-        field: Field,
+        field: YamlField,
         parameter: Parameter,
         section: Section,
         place: str,

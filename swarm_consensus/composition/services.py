@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.graph_name import End, Kind, Name
+from swarm_consensus.composition.graph_name import End, Name, NameKind
 from swarm_consensus.composition.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
@@ -15,7 +15,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'propose',
         'propose',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Propose',
         ((CONSENSUS_NODE, End.SERVER),),
         'Propose a value.',
@@ -23,7 +23,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'read',
         'read',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Read',
         ((CONSENSUS_NODE, End.SERVER),),
         'Read a subject or the log.',
@@ -31,7 +31,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'transfer_leadership',
         'transfer_leadership',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/TransferLeadership',
         ((CONSENSUS_NODE, End.SERVER),),
         'Make another robot the leader.',
@@ -39,7 +39,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'change_membership',
         'change_membership',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ChangeMembership',
         ((CONSENSUS_NODE, End.SERVER),),
         'Choose which robots vote and which only hold the log.',
@@ -47,7 +47,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'stop',
         'stop',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Stop',
         ((CONSENSUS_NODE, End.SERVER),),
         'Stop all robots.',
@@ -55,7 +55,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'release_stop',
         'release_stop',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ReleaseStop',
         ((CONSENSUS_NODE, End.SERVER),),
         'End a stop.',
@@ -63,7 +63,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'key_value',
         'key_value',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/KeyValue',
         ((CONSENSUS_NODE, End.SERVER),),
         'Change the key-value store.',
@@ -71,7 +71,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'transaction',
         'transaction',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Transaction',
         ((CONSENSUS_NODE, End.SERVER),),
         'Change several keys at once, or none of them.',
@@ -79,7 +79,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'range',
         'range',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Range',
         ((CONSENSUS_NODE, End.SERVER), (NAV_WORKER, End.CLIENT)),
         'Read the key-value store.',
@@ -87,7 +87,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'append_records',
         'append_records',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/AppendRecords',
         ((CONSENSUS_NODE, End.SERVER),),
         'Write records into a stream of this robot.',
@@ -95,7 +95,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'read_records',
         'read_records',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ReadRecords',
         ((CONSENSUS_NODE, End.SERVER),),
         'Read records of a stream of this robot.',
@@ -103,7 +103,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'remember',
         'remember',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Remember',
         ((CONSENSUS_NODE, End.SERVER),),
         'Have this robot remember something; with `memory`.',
@@ -111,7 +111,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'recall',
         'recall',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/Recall',
         ((CONSENSUS_NODE, End.SERVER), (AGENT_NODE, End.CLIENT)),
         'Ask what the robots remember; with `memory`.',
@@ -119,7 +119,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'shared_change',
         'shared_change',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/SharedChange',
         ((CONSENSUS_NODE, End.SERVER),),
         'Change the shared state.',
@@ -127,7 +127,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'shared_read',
         'shared_read',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/SharedRead',
         ((CONSENSUS_NODE, End.SERVER),),
         'Read the shared state.',
@@ -135,7 +135,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'add_task',
         'add_task',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/AddTask',
         ((CONSENSUS_NODE, End.SERVER),),
         'Add a task at a place.',
@@ -143,7 +143,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'add_task_with_data',
         'add_task_with_data',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/AddTaskWithData',
         ((CONSENSUS_NODE, End.SERVER),),
         'Add a task that has data, or is at an object of the map.',
@@ -151,7 +151,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'cancel_task',
         'cancel_task',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/CancelTask',
         ((CONSENSUS_NODE, End.SERVER),),
         'Cancel a task.',
@@ -159,7 +159,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'list_tasks',
         'list_tasks',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ListTasks',
         ((CONSENSUS_NODE, End.SERVER),),
         'List tasks.',
@@ -167,7 +167,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'report_task',
         'report_task',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ReportTask',
         ((CONSENSUS_NODE, End.SERVER), (NAV_WORKER, End.CLIENT)),
         'Report the result of a task of this robot.',
@@ -175,7 +175,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'change_mission',
         'change_mission',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ChangeMission',
         ((CONSENSUS_NODE, End.SERVER),),
         'Begin, signal, cancel and forget missions.',
@@ -183,7 +183,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'query_mission',
         'query_mission',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/QueryMission',
         ((CONSENSUS_NODE, End.SERVER),),
         'Ask the code of a mission a question.',
@@ -191,7 +191,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'list_missions',
         'list_missions',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ListMissions',
         ((CONSENSUS_NODE, End.SERVER),),
         'List missions.',
@@ -199,7 +199,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'contribute_model',
         'contribute_model',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ContributeModel',
         ((CONSENSUS_NODE, End.SERVER),),
         'Hand in what this robot learnt of a shared model.',
@@ -207,7 +207,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'read_model',
         'read_model',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/ReadModel',
         ((CONSENSUS_NODE, End.SERVER),),
         'Read the parameters in force of a shared model.',
@@ -215,7 +215,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'merge_model',
         'merge_model',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/MergeModel',
         ((CONSENSUS_NODE, End.SERVER),),
         'Merge contributions, try the result and decide on it.',
@@ -223,7 +223,7 @@ SERVICES: tuple[Name, ...] = (
     Name(
         'adopt_model',
         '~/adopt_model',
-        Kind.SERVICE,
+        NameKind.SERVICE,
         'swarm_consensus/srv/AdoptModel',
         ((INFERENCE_NODE, End.SERVER),),
         'Try other parameters in the model of an inference_node. A new name is relative to the '
@@ -235,7 +235,7 @@ ACTIONS: tuple[Name, ...] = (
     Name(
         'decide',
         'decide',
-        Kind.ACTION,
+        NameKind.ACTION,
         'swarm_consensus/action/Decide',
         ((CONSENSUS_NODE, End.SERVER),),
         'Wait for the decision on a subject.',
@@ -243,7 +243,7 @@ ACTIONS: tuple[Name, ...] = (
     Name(
         'navigate_to_pose',
         'navigate_to_pose',
-        Kind.ACTION,
+        NameKind.ACTION,
         'nav2_msgs/action/NavigateToPose',
         ((NAV_WORKER, End.CLIENT), (SIM_NODE, End.SERVER)),
         'Drive this robot to a place; Nav2 offers it.',
@@ -251,7 +251,7 @@ ACTIONS: tuple[Name, ...] = (
     Name(
         'run_mission',
         'run_mission',
-        Kind.ACTION,
+        NameKind.ACTION,
         'swarm_consensus/action/RunMission',
         ((CONSENSUS_NODE, End.SERVER),),
         'Begin a mission and wait for its end.',

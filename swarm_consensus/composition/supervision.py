@@ -62,7 +62,7 @@ class Phase(Enum):
     FAILED = 'failed'  # a restart would not help
 
 
-class EventKind(Enum):
+class ProcessEventKind(Enum):
     """Type of a process event."""
 
     STARTED = 'started'
@@ -74,10 +74,10 @@ class EventKind(Enum):
 
 
 @value
-class Event:
+class ProcessEvent:
     """A process event, with a human-readable description."""
 
-    kind: EventKind
+    kind: ProcessEventKind
     label: str
     robot: str
     text: str

@@ -17,14 +17,14 @@ import signal
 import threading
 import time
 
-from swarm_consensus.composition.child_process import ChildProcess, Command
+from swarm_consensus.composition.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.composition.fork_server import ForkServer, server_for
 from swarm_consensus.composition.supervision import (
     EXIT_CONFIGURATION,
-    Event,
-    EventKind,
     Patience,
     Phase,
+    ProcessEvent,
+    ProcessEventKind,
     ProcessState,
     Respawn,
 )
@@ -38,7 +38,7 @@ _LAST_LINES = 20
 class _Slot:
     """A command, its process and its scheduled action; times use the monotonic clock."""
 
-    command: Command
+    command: ProcessCommand
     phase: Phase = Phase.DOWN
     process: ChildProcess | None = None
     starts: int = 0
@@ -68,12 +68,12 @@ class Supervisor:
 
     def __init__(
         self,
-        commands: Iterable[Command],
+        commands: Iterable[ProcessCommand],
         *,
         respawn: Respawn | None = None,
         patience: Patience = Patience(),  # noqa: B008 -- frozen
         on_line: Callable[[str, str], object] = lambda label, line: None,
-        on_event: Callable[[Event], object] = lambda event: None,
+        on_event: Callable[[ProcessEvent], object] = lambda event: None,
     ) -> None:
         self._slots = {command.label: _Slot(command) for command in commands}
         self._respawn = respawn
@@ -334,7 +334,7 @@ class Supervisor:
     def _next_signal(self, slot: _Slot) -> None:
         assert slot.process is not None
         if not slot.signals:
-            self._say(EventKind.STUCK, slot, f'did not end, process {slot.process.pid}')
+            self._say(ProcessEventKind.STUCK, slot, f'did not end, process {slot.process.pid}')
             return
         number, seconds = slot.signals.popleft()
         slot.process.signal(number)
@@ -348,7 +348,7 @@ class Supervisor:
             process = ChildProcess(slot.command, server)
         except OSError as error:
             slot.phase = Phase.FAILED
-            self._say(EventKind.FAILED, slot, f'cannot be started: {error}')
+            self._say(ProcessEventKind.FAILED, slot, f'cannot be started: {error}')
             return
         slot.process = process
         slot.phase = Phase.RUNNING
@@ -356,7 +356,7 @@ class Supervisor:
         self._selector.register(process.output, selectors.EVENT_READ, slot)
         if process.pidfd >= 0:
             self._selector.register(process.pidfd, selectors.EVENT_READ, slot)
-        self._say(EventKind.STARTED, slot, f'started, process {process.pid}')
+        self._say(ProcessEventKind.STARTED, slot, f'started, process {process.pid}')
 
     def _read(self, slot: _Slot) -> None:
         process = slot.process
@@ -391,27 +391,29 @@ class Supervisor:
         words = _in_words(code)
         if slot.phase is Phase.ENDING:
             slot.phase = Phase.DOWN
-            self._say(EventKind.ENDED, slot, f'ended ({words})')
+            self._say(ProcessEventKind.ENDED, slot, f'ended ({words})')
         elif code == 0:
             slot.phase = Phase.ENDED
-            self._say(EventKind.ENDED, slot, 'ended by itself; not restarted')
+            self._say(ProcessEventKind.ENDED, slot, 'ended by itself; not restarted')
         elif code == EXIT_CONFIGURATION:
             slot.phase = Phase.FAILED
             reason = _reason(slot.last_lines)
-            self._say(EventKind.FAILED, slot, f'not restarted, it must be set right: {reason}')
+            self._say(
+                ProcessEventKind.FAILED, slot, f'not restarted, it must be set right: {reason}'
+            )
         elif self._respawn is None or not slot.command.respawn:
             slot.phase = Phase.ENDED
-            self._say(EventKind.DIED, slot, f'died ({words}); not restarted')
+            self._say(ProcessEventKind.DIED, slot, f'died ({words}); not restarted')
         else:
             lived = time.monotonic() - slot.started_at
             slot.deaths = 1 if lived >= self._respawn.healthy_after else slot.deaths + 1
             delay = self._respawn.delay(slot.deaths)
             slot.phase = Phase.WAITING
             slot.due = time.monotonic() + delay
-            self._say(EventKind.RESTARTING, slot, f'died ({words}); restart in {delay:g} s')
+            self._say(ProcessEventKind.RESTARTING, slot, f'died ({words}); restart in {delay:g} s')
 
-    def _say(self, kind: EventKind, slot: _Slot, text: str) -> None:
-        self._on_event(Event(kind, slot.command.label, slot.command.robot, text))
+    def _say(self, kind: ProcessEventKind, slot: _Slot, text: str) -> None:
+        self._on_event(ProcessEvent(kind, slot.command.label, slot.command.robot, text))
 
 
 def _in_words(code: int) -> str:

@@ -11,7 +11,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Network:
+class NetworkSettings:
     """
     Network settings; the fields are the keys of `NETWORK_PARAMETERS`.
 
@@ -82,7 +82,7 @@ class Swarm:
     name: str
     file: Path
     robots: tuple[Robot, ...]
-    network: Network
+    network: NetworkSettings
     storage_folder: str
     storage_on_damage: str
     keys_folder: str

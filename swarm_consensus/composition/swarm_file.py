@@ -17,7 +17,7 @@ from swarm_consensus.composition.name_rules import NameKind, name_problem
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.problems import Problem, SwarmFileError, did_you_mean, listed
 from swarm_consensus.composition.schema import INFERENCE, JUDGE, NETWORK, Section
-from swarm_consensus.composition.swarm import Inference, Network, Robot, Swarm
+from swarm_consensus.composition.swarm import Inference, NetworkSettings, Robot, Swarm
 from swarm_consensus.composition.swarm_checks import check_draft, check_files
 from swarm_consensus.composition.swarm_paths import resolve
 from swarm_consensus.composition.swarm_reader import SwarmReader
@@ -185,10 +185,10 @@ def _with_paths(parameters: dict[str, Value], section: Section, folder: Path) ->
     return parameters
 
 
-def _network(settings: Settings) -> Network:
+def _network(settings: Settings) -> NetworkSettings:
     values = {parameter.name: parameter.default for parameter in NETWORK.parameters}
     values.update(_values(settings))
-    return Network(
+    return NetworkSettings(
         domain_id=cast(int, values['domain_id']),
         discovery=cast(str, values['discovery']),
         static_peers=tuple(cast('list[str]', values['static_peers'])),

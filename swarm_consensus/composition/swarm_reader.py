@@ -40,7 +40,7 @@ from swarm_consensus.composition.schema import (
 from swarm_consensus.composition.section_reader import SectionReader
 from swarm_consensus.composition.topics import NAMES
 from swarm_consensus.composition.worker_parameters import WORKER_TYPE
-from swarm_consensus.composition.yaml_tree import Field, Fields, Items, Text, Tree
+from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.decision.policy import labels_max
 
 # The nodes that provide evidence, by the section that configures them.
@@ -91,7 +91,7 @@ class SwarmReader(SectionReader):
         field = tree.get(key)
         return {} if field is None else self.settings(field.value, section, key)
 
-    def _name(self, field: Field, kind: NameKind, path: str) -> Setting | None:
+    def _name(self, field: YamlField, kind: NameKind, path: str) -> Setting | None:
         """Return a valid name, or record a problem and return None."""
         setting = self.value(_TEXT, field.value, path, field.line)
         problem = '' if setting is None else name_problem(kind, text(setting), path)
@@ -108,7 +108,7 @@ class SwarmReader(SectionReader):
         setting = self._name(field, NameKind.SWARM, 'swarm')
         return '' if setting is None else text(setting)
 
-    def _topics(self, field: Field | None) -> dict[str, Settings]:
+    def _topics(self, field: YamlField | None) -> dict[str, Settings]:
         found: dict[str, Settings] = {}
         known = {name.key: name for name in NAMES}
         for entry in () if field is None else self.fields(field.value, 'topics'):
@@ -153,7 +153,7 @@ class SwarmReader(SectionReader):
             found.append(SubjectDraft(Setting(entry.key, entry.line, path), settings))
         return tuple(found)
 
-    def _named(self, key: str, field: Field | None, section: Section) -> dict[str, Settings]:
+    def _named(self, key: str, field: YamlField | None, section: Section) -> dict[str, Settings]:
         """Return the settings of each stream or memory kind."""
         found: dict[str, Settings] = {}
         for entry in () if field is None else self.fields(field.value, key):
@@ -168,7 +168,7 @@ class SwarmReader(SectionReader):
     def _too_many_labels(self, tree: Tree, path: str, consensus: Settings) -> bool:
         """Return True and record a problem if a subject's evidence would not fit in a frame."""
         labels = tree.get('labels') if isinstance(tree, Fields) else None
-        if labels is None or not isinstance(labels.value, Items):
+        if labels is None or not isinstance(labels.value, YamlList):
             return False
         given = consensus.get('frame_bytes_max')
         frame_bytes_max = _FRAME_BYTES_MAX if given is None else given.value
@@ -192,7 +192,7 @@ class SwarmReader(SectionReader):
             message = 'robots: missing; say how many (`robots: 3`), or name them in a list'
             self.note(tree.line, message)
             return ()
-        if isinstance(field.value, Items):
+        if isinstance(field.value, YamlList):
             if len(field.value.items) > ROBOTS.maximum:
                 message = f'has {len(field.value.items)} entries, but must have {ROBOTS.maximum}'
                 self.note(field.line, f'robots {message} at most')
@@ -240,7 +240,7 @@ class SwarmReader(SectionReader):
         self, tree: Tree, path: str, consensus: Settings, inference: tuple[InferenceDraft, ...]
     ) -> RobotDraft | None:
         if isinstance(tree, Text):
-            name = self._name(Field('', tree, tree.line), NameKind.ROBOT, path)
+            name = self._name(YamlField('', tree, tree.line), NameKind.ROBOT, path)
             return None if name is None else self._plain_robot(name, consensus, inference)
         fields = self.fields(tree, path)
         for field in fields:
@@ -275,7 +275,7 @@ class SwarmReader(SectionReader):
         absolute = '/' + text(namespace).lstrip('/')
         return replace(robot, namespace=replace(namespace, value=absolute))
 
-    def _worker_settings(self, field: Field | None, path: str) -> dict[str, Setting]:
+    def _worker_settings(self, field: YamlField | None, path: str) -> dict[str, Setting]:
         if field is None:
             return {}
         if isinstance(field.value, Text) and not field.value.empty:  # shorthand for the type
@@ -284,7 +284,7 @@ class SwarmReader(SectionReader):
         return self.settings(field.value, WORKER, path)
 
     def _models(
-        self, field: Field | None, path: str, section: Section
+        self, field: YamlField | None, path: str, section: Section
     ) -> tuple[InferenceDraft, ...]:
         """Read a list of inference or agent nodes."""
         if field is None:
@@ -315,7 +315,7 @@ class SwarmReader(SectionReader):
         field, path = robot.get(section.where), f'{path}.{section.where}'
         if field is None:
             return tuple(shared)
-        if isinstance(field.value, Items):
+        if isinstance(field.value, YamlList):
             return self._models(field, path, section)
         changes = self.settings(field.value, section, path)
         if changes and not shared:

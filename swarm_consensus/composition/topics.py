@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.composition.graph_name import End, Kind, Name
+from swarm_consensus.composition.graph_name import End, Name, NameKind
 from swarm_consensus.composition.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
@@ -25,7 +25,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'belief',
         'belief',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Belief',
         (*_MODELS, (CONSENSUS_NODE, End.SUBSCRIPTION)),
         'What the model of this robot sees, from inference_node or agent_node to consensus_node.',
@@ -34,7 +34,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'detections',
         'detections',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'vision_msgs/msg/Detection2DArray',
         ((INFERENCE_NODE, End.PUBLISHER),),
         'Detections in the pictures of this robot.',
@@ -43,7 +43,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'detections_image',
         'detections_image',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'sensor_msgs/msg/Image',
         ((INFERENCE_NODE, End.PUBLISHER),),
         'The pictures with the boxes of the detections, while somebody subscribes.',
@@ -52,7 +52,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'decision',
         'decision',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Decision',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Decisions of the swarm, as this robot learns of them.',
@@ -61,7 +61,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'swarm_status',
         'swarm_status',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'SwarmStatus',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'State of the swarm, as this robot sees it.',
@@ -70,7 +70,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'radio_status',
         'radio_status',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'RadioStatus',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Traffic of this robot, and the loss, round-trip time and lag of its links.',
@@ -79,7 +79,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'inference_status',
         'inference_status',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'diagnostic_msgs/msg/DiagnosticStatus',
         (*_MODELS, (CONSENSUS_NODE, End.SUBSCRIPTION)),
         'Why inference_node or agent_node publishes no beliefs.',
@@ -88,7 +88,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'flow',
         'flow',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'FlowControl',
         ((CONSENSUS_NODE, End.PUBLISHER), (INFERENCE_NODE, End.SUBSCRIPTION)),
         'How many beliefs a second are useful while the byte budget is short.',
@@ -97,7 +97,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'key_events',
         'key_events',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'KeyEvent',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Changes of the key-value store, as this robot applies them.',
@@ -106,7 +106,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'shared_events',
         'shared_events',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'SharedEvent',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Changes of the shared state, as this robot learns of them.',
@@ -115,7 +115,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'member_events',
         'member_events',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'MemberEvent',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Robots that join, leave, die and return.',
@@ -124,7 +124,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'misbehaviour',
         'misbehaviour',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Misbehaviour',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Robots that are proved to have lied, with the proof.',
@@ -133,7 +133,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'stop_button',
         'stop_button',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'std_msgs/msg/Bool',
         ((CONSENSUS_NODE, End.SUBSCRIPTION),),
         'True stops all robots.',
@@ -142,7 +142,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'stop_state',
         'stop_state',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'StopState',
         (
             (CONSENSUS_NODE, End.PUBLISHER),
@@ -155,7 +155,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'gate_state',
         'gate_state',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'GateState',
         ((CONSENSUS_NODE, End.SUBSCRIPTION), (VELOCITY_GATE, End.PUBLISHER)),
         'Whether this robot is at rest.',
@@ -164,7 +164,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'gate_hold',
         'gate_hold',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'std_msgs/msg/String',
         ((CONSENSUS_NODE, End.SUBSCRIPTION), (VELOCITY_GATE, End.PUBLISHER)),
         'Why velocity_gate holds this robot by its own decision.',
@@ -173,7 +173,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'cmd_vel',
         'cmd_vel',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'geometry_msgs/msg/TwistStamped',
         ((VELOCITY_GATE, End.PUBLISHER),),
         'Velocities for the base, from velocity_gate.',
@@ -182,7 +182,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'cmd_vel_in',
         'cmd_vel_in',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'geometry_msgs/msg/TwistStamped',
         ((VELOCITY_GATE, End.SUBSCRIPTION),),
         'Velocities of the controller, to velocity_gate.',
@@ -190,7 +190,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'worker',
         'worker',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'WorkerState',
         ((CONSENSUS_NODE, End.SUBSCRIPTION), (NAV_WORKER, End.PUBLISHER)),
         'Says that this robot takes tasks, and where it is.',
@@ -199,7 +199,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'task_order',
         'task_order',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'TaskOrder',
         ((CONSENSUS_NODE, End.PUBLISHER), (NAV_WORKER, End.SUBSCRIPTION)),
         'Tasks that this robot has to do.',
@@ -208,7 +208,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'battery_state',
         'battery_state',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'sensor_msgs/msg/BatteryState',
         ((NAV_WORKER, End.SUBSCRIPTION),),
         'The battery of this robot, for nav_worker.',
@@ -216,7 +216,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'task_events',
         'task_events',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'TaskState',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Changes of tasks, as this robot applies them.',
@@ -225,7 +225,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'mission_events',
         'mission_events',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'MissionState',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'Changes of missions, as this robot applies them.',
@@ -234,7 +234,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'model_version',
         'model_version',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'ModelVersion',
         ((CONSENSUS_NODE, End.PUBLISHER), (INFERENCE_NODE, End.SUBSCRIPTION)),
         'Parameters of shared models that the swarm has decided.',
@@ -243,7 +243,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'model_candidate',
         'model_candidate',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'ModelVersion',
         ((CONSENSUS_NODE, End.PUBLISHER), (INFERENCE_NODE, End.SUBSCRIPTION)),
         'Parameters of shared models to try.',
@@ -252,7 +252,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'model_trial',
         'model_trial',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'ModelTrial',
         ((INFERENCE_NODE, End.PUBLISHER), (CONSENSUS_NODE, End.SUBSCRIPTION)),
         'Results of these trials.',
@@ -261,7 +261,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'detections_3d',
         'detections_3d',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'vision_msgs/msg/Detection3DArray',
         ((INFERENCE_NODE, End.PUBLISHER), (CONSENSUS_NODE, End.SUBSCRIPTION)),
         'Detections of this robot, with their places.',
@@ -270,7 +270,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'tracks',
         'tracks',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'vision_msgs/msg/Detection3DArray',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'The tracks of this robot, with lasting ids.',
@@ -279,7 +279,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'objects',
         'objects',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'vision_msgs/msg/Detection3DArray',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'The map of objects of all robots, with the same ids at each.',
@@ -288,7 +288,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'object_map',
         'object_map',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'ObjectMap',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'The same map, with the velocity, earlier ids and voters of each object.',
@@ -297,7 +297,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'localization_pose',
         'localization_pose',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'geometry_msgs/msg/PoseWithCovarianceStamped',
         ((CONSENSUS_NODE, End.PUBLISHER),),
         'With `map_from_objects`: where this robot is in `map`, with the covariance.',
@@ -306,7 +306,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'tf',
         '/tf',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'tf2_msgs/msg/TFMessage',
         (*_TRANSFORMED, (CONSENSUS_NODE, End.PUBLISHER)),
         'Transforms, for places, tracks and nav_worker. With `map_from_objects`, consensus_node '
@@ -315,7 +315,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'tf_static',
         '/tf_static',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'tf2_msgs/msg/TFMessage',
         _TRANSFORMED,
         'Transforms that do not change, for places, tracks and nav_worker.',
@@ -323,7 +323,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'frames_control',
         '/swarm/frames/control',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Frame',
         _BOTH,
         'Frames between robots: election, membership, log and agreement.',
@@ -333,7 +333,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'frames_belief',
         '/swarm/frames/belief',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Frame',
         _BOTH,
         'Frames between robots: evidence.',
@@ -343,7 +343,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'frames_bulk',
         '/swarm/frames/bulk',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'Frame',
         _BOTH,
         'Frames between robots: snapshots and models.',
@@ -353,7 +353,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'diagnostics',
         '/diagnostics',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'diagnostic_msgs/msg/DiagnosticArray',
         (*_MODELS, (CONSENSUS_NODE, End.PUBLISHER), (NAV_WORKER, End.PUBLISHER)),
         'State and problems of the nodes.',
@@ -361,7 +361,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'swarm_markers',
         '/swarm_markers',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'visualization_msgs/msg/MarkerArray',
         ((VIEW_NODE, End.PUBLISHER),),
         'Markers of the swarm for RViz and Foxglove.',
@@ -370,7 +370,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'odom',
         'odom',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         'nav_msgs/msg/Odometry',
         ((VIEW_NODE, End.SUBSCRIPTION), (SIM_NODE, End.PUBLISHER)),
         'Position of robots that take no tasks, for the markers.',
@@ -378,7 +378,7 @@ TOPICS: tuple[Name, ...] = (
     Name(
         'radio_links',
         '/radio_links',
-        Kind.TOPIC,
+        NameKind.TOPIC,
         _MESSAGES + 'RadioLinks',
         ((CONSENSUS_NODE, End.SUBSCRIPTION), (SIM_NODE, End.PUBLISHER)),
         'In a simulation: which frames arrive where.',

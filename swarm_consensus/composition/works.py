@@ -26,7 +26,7 @@ _ENTRY = re.compile(
 _ARGUMENT = re.compile(r'\$(\w+)')
 
 
-class Way(Enum):
+class CallKind(Enum):
     """Kind of ROS call; the value is the directory of its interface types."""
 
     ACTION = 'action'
@@ -44,7 +44,7 @@ class Work:
     """
 
     capability: str
-    way: Way
+    way: CallKind
     name: str
     package: str
     type: str
@@ -76,8 +76,8 @@ def _work(entry: str) -> Work:
     if match is None:
         raise ValueError(f"'{entry}': write {FORM}; `service` and `topic` go likewise")
     capability, way, name, package, folder, kind, text = match.groups()
-    if Way[way.upper()].value != folder:
-        right = f'{package}/{Way[way.upper()].value}/{kind}'
+    if CallKind[way.upper()].value != folder:
+        right = f'{package}/{CallKind[way.upper()].value}/{kind}'
         raise ValueError(f"'{entry}': the type of {way} '{name}' must be written {right}")
     try:
         fields = yaml.safe_load(text or '{}')
@@ -87,7 +87,7 @@ def _work(entry: str) -> Work:
         if argument not in ARGUMENTS:
             hint = did_you_mean(argument, ARGUMENTS) or f'; there are: {", ".join(ARGUMENTS)}'
             raise ValueError(f"'{entry}': a task has no '${argument}'{hint}")
-    return Work(capability, Way(folder), name, package, kind, fields)
+    return Work(capability, CallKind(folder), name, package, kind, fields)
 
 
 def filled(given: Any, arguments: Mapping[str, Any]) -> Any:

@@ -52,7 +52,7 @@ class Text:
 
 
 @value
-class Items:
+class YamlList:
     """A list."""
 
     items: tuple[Tree, ...]
@@ -60,7 +60,7 @@ class Items:
 
 
 @value
-class Field:
+class YamlField:
     """One `key: value` pair of a mapping; `line` is the line of the key."""
 
     key: str
@@ -72,18 +72,18 @@ class Field:
 class Fields:
     """A mapping with unique keys."""
 
-    fields: tuple[Field, ...]
+    fields: tuple[YamlField, ...]
     line: int
 
-    def __iter__(self) -> Iterator[Field]:
+    def __iter__(self) -> Iterator[YamlField]:
         return iter(self.fields)
 
-    def get(self, key: str) -> Field | None:
+    def get(self, key: str) -> YamlField | None:
         """Return the field with the given key."""
         return next((field for field in self.fields if field.key == key), None)
 
 
-Tree = Text | Items | Fields
+Tree = Text | YamlList | Fields
 
 
 def read_text(path: Path, shown: str, kind: str = 'swarm.yaml') -> str:
@@ -221,7 +221,9 @@ class _Walk:
             return self._fields(node, line, depth)
         if isinstance(node, yaml.SequenceNode):
             brackets = bool(node.flow_style)
-            return Items(tuple(self.tree(item, depth + 1, brackets) for item in node.value), line)
+            return YamlList(
+                tuple(self.tree(item, depth + 1, brackets) for item in node.value), line
+            )
         assert isinstance(node, yaml.ScalarNode)
         if any('\ud800' <= character <= '\udfff' for character in node.value):
             self.problems.append(Problem(line, 'half of a surrogate pair is no character'))
@@ -237,8 +239,8 @@ class _Walk:
         return straight(words)
 
     def _fields(self, node: yaml.MappingNode, line: int, depth: int) -> Fields:
-        fields: dict[str, Field] = {}
-        merged: dict[str, Field] = {}
+        fields: dict[str, YamlField] = {}
+        merged: dict[str, YamlField] = {}
         for key_node, value_node in node.value:
             key_line = key_node.start_mark.line + 1
             if not isinstance(key_node, yaml.ScalarNode):
@@ -255,11 +257,11 @@ class _Walk:
                 message = f'key "{key}" again; it stands in line {first} already'
                 self.problems.append(Problem(key_line, message))
             else:
-                fields[key] = Field(key, value, key_line)
+                fields[key] = YamlField(key, value, key_line)
         return Fields(tuple({**merged, **fields}.values()), line)
 
-    def _merged(self, value: Tree, line: int) -> Iterator[Field]:
-        sources = value.items if isinstance(value, Items) else (value,)
+    def _merged(self, value: Tree, line: int) -> Iterator[YamlField]:
+        sources = value.items if isinstance(value, YamlList) else (value,)
         for source in sources:
             if isinstance(source, Fields):
                 yield from source

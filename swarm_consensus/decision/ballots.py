@@ -69,7 +69,7 @@ class RequestEnd:
 
 
 @value
-class Outcome:
+class EpochOutcome:
     """
     Result of one epoch of a subject, and the decision in force after it.
 
@@ -115,19 +115,19 @@ class Outcome:
         return None
 
 
-def in_force(subject: str, outcome: Outcome) -> Decision | None:
+def in_force(subject: str, outcome: EpochOutcome) -> Decision | None:
     """Return the decision in force after an epoch, or None if there is none yet."""
     if not outcome.revision:
         return None
     return _decision(subject, outcome, outcome.decided_status, '')
 
 
-def answer(subject: str, outcome: Outcome, end: RequestEnd) -> Decision:
+def answer(subject: str, outcome: EpochOutcome, end: RequestEnd) -> Decision:
     """Return the response to a request: the current decision with the request's status."""
     return _decision(subject, outcome, end.status, end.reason or outcome.reason)
 
 
-def _decision(subject: str, outcome: Outcome, status: Status, reason: str) -> Decision:
+def _decision(subject: str, outcome: EpochOutcome, status: Status, reason: str) -> Decision:
     # Index and term apply only to the log, and each robot measures its own latency.
     return Decision(
         subject=subject,

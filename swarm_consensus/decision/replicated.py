@@ -55,7 +55,7 @@ from swarm_consensus.decision.types import (
 from swarm_consensus.protocols.images import ImageError
 from swarm_consensus.protocols.keyvalue import Event, KeyValueStore, Result, ResultStatus
 from swarm_consensus.protocols.missions import MissionResult, MissionResultStatus, Missions
-from swarm_consensus.protocols.sessions import Admission, Sessions, parse_request_id
+from swarm_consensus.protocols.sessions import SessionAdmission, Sessions, parse_request_id
 from swarm_consensus.protocols.tasks import TaskBook, TaskRecord, TaskResult, TaskResultStatus
 from swarm_consensus.protocols.values import value
 
@@ -73,7 +73,7 @@ _PLACE = struct.Struct('>QQ')
 _NO_DATA = hashlib.blake2b(digest_size=DIGEST_BYTES)
 _RESULT_BYTES = 100
 # Enum member lookups are slow, and these are used for every entry.
-_NEW = Admission.NEW
+_NEW = SessionAdmission.NEW
 _DONE = ResultStatus.DONE
 # First format in which `schedule_to_start` applies to every attempt of an activity.
 BOUNDED_STARTS_FORMAT = 3
@@ -188,7 +188,7 @@ class ReplicatedState:
             index, session, sequence, command.acked, command.base_index
         )
         if admission is not _NEW:
-            if admission is Admission.EXPIRED:
+            if admission is SessionAdmission.EXPIRED:
                 outcome = self._expired(command)
             return Applied(command.request_id, outcome, fresh=False)
         applied = self._do(command)

@@ -22,7 +22,7 @@ import math
 import struct
 from typing import TypeVar
 
-from swarm_consensus.decision.ballots import REASON_CHARACTERS_MAX, Ballot, Outcome, RequestEnd
+from swarm_consensus.decision.ballots import REASON_CHARACTERS_MAX, Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.decision.entry_point import RuleError, call_rule
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.pooling import Row, bounded, first_best, middle, one_hot, pool
@@ -105,9 +105,9 @@ def judge(
     faults: int,
     lies: bool,
     ballots: Mapping[str, Ballot | None],
-    before: Outcome | None,
+    before: EpochOutcome | None,
     epoch: int,
-) -> Outcome:
+) -> EpochOutcome:
     """
     Return the outcome of an epoch, bit-identical on every robot for equal arguments.
 
@@ -124,7 +124,7 @@ def judge(
     if len(weights) not in (0, len(robots)):
         raise ValueError(f'{len(weights)} weights for {len(robots)} robots; give one each, or none')
     court = Court(dict(zip(robots, weights or [1.0] * len(robots), strict=True)), faults, lies)
-    before = before or Outcome(epoch=0)
+    before = before or EpochOutcome(epoch=0)
     given = {robot: ballots.get(robot) for robot in sorted(robots)}
     cast = {robot: ballot for robot, ballot in given.items() if ballot is not None}
     objections = {robot: _objection(policy, ballot, before) for robot, ballot in cast.items()}
@@ -155,7 +155,7 @@ def judge(
 # -- from ballots to votes ------------------------------------------------------------------------
 
 
-def _objection(policy: Policy, ballot: Ballot, before: Outcome) -> str:
+def _objection(policy: Policy, ballot: Ballot, before: EpochOutcome) -> str:
     """Return why a proposal does not count, or '' if it is valid or absent."""
     if not ballot.proposes:
         return 'the proposal is empty' if ballot.request_id else ''
@@ -172,7 +172,7 @@ def _objection(policy: Policy, ballot: Ballot, before: Outcome) -> str:
 
 
 def _vote(
-    policy: Policy, court: Court, robot: str, ballot: Ballot, proposed: bool, before: Outcome
+    policy: Policy, court: Court, robot: str, ballot: Ballot, proposed: bool, before: EpochOutcome
 ) -> _Vote | None:
     """Return the valid part of a ballot, or None for an abstention."""
     proposed = proposed and ballot.proposes
@@ -187,7 +187,7 @@ def _vote(
     return _Vote(robot, court.weights[robot], row, choice, value)
 
 
-def _evidence_counts(policy: Policy, ballot: Ballot, before: Outcome) -> bool:
+def _evidence_counts(policy: Policy, ballot: Ballot, before: EpochOutcome) -> bool:
     return (policy.revise or not before.revision) and has_evidence(policy, ballot)
 
 
@@ -214,7 +214,7 @@ def _numbers(value: bytes) -> tuple[float, ...]:
 
 
 def _find(
-    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: Outcome, epoch: int
+    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: EpochOutcome, epoch: int
 ) -> _Finding:
     if not policy.labels and not is_entry_point(policy.fusion):
         if policy.fusion not in MIDDLES:
@@ -230,7 +230,7 @@ def _find(
     return _between(policy, court, votes)
 
 
-def _too_few(policy: Policy, before: Outcome, count: int, need: int) -> str:
+def _too_few(policy: Policy, before: EpochOutcome, count: int, need: int) -> str:
     if policy.labels and before.revision and not policy.revise:
         # Explain that evidence was ignored, or users would suspect the network.
         return (
@@ -285,7 +285,7 @@ def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Fi
 
 
 def _by_user(
-    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: Outcome, epoch: int
+    policy: Policy, court: Court, votes: list[_Vote], late: bool, before: EpochOutcome, epoch: int
 ) -> _Finding:
     """Evaluate the votes with a user-defined rule."""
     told = [
@@ -383,7 +383,7 @@ def _names(votes: Iterable[_Vote]) -> tuple[str, ...]:
 # -- from a finding to an outcome -----------------------------------------------------------------
 
 
-def _after(before: Outcome, epoch: int, finding: _Finding) -> Outcome:
+def _after(before: EpochOutcome, epoch: int, finding: _Finding) -> EpochOutcome:
     """Return the outcome of an epoch, without its requests."""
     unchanged = replace(
         before, epoch=epoch, status=finding.status, reason=finding.reason, requests=()
@@ -413,7 +413,12 @@ def _after(before: Outcome, epoch: int, finding: _Finding) -> Outcome:
 
 
 def _end(
-    policy: Policy, robot: str, ballot: Ballot, objection: str, finding: _Finding, after: Outcome
+    policy: Policy,
+    robot: str,
+    ballot: Ballot,
+    objection: str,
+    finding: _Finding,
+    after: EpochOutcome,
 ) -> tuple[Status, str]:
     """Return the status of a ballot's proposal and the reason for any refusal."""
     if objection:

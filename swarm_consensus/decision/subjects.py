@@ -17,7 +17,7 @@ import numpy as np
 
 from swarm_consensus.decision.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
 from swarm_consensus.decision.policy import Policies, Policy
-from swarm_consensus.decision.types import Contribution, Gossip, Level, Status, Verdict
+from swarm_consensus.decision.types import Gossip, Level, RobotEvidence, Status, Verdict
 from swarm_consensus.protocols.values import value
 
 WEIGHT_MAX = 1_000.0
@@ -42,7 +42,7 @@ class EvidenceResult(Enum):
 
 @dataclass(slots=True)
 class _Held:
-    contribution: Contribution
+    contribution: RobotEvidence
     born_ns: int
 
 
@@ -81,7 +81,7 @@ class Fused:
 
 
 @value
-class View:
+class RoundView:
     """Current fusion result of an open subject, whether or not it meets the policy."""
 
     robots: tuple[str, ...]
@@ -117,7 +117,7 @@ class Subjects:
         held = self._rounds.get(subject)
         return None if held is None else held.first_ns
 
-    def offer(self, contribution: Contribution, now_ns: int) -> EvidenceResult:
+    def offer(self, contribution: RobotEvidence, now_ns: int) -> EvidenceResult:
         """Accept local or peer evidence, opening the subject if necessary."""
         policy = self._policies.find(contribution.subject)
         if policy is None:
@@ -158,7 +158,7 @@ class Subjects:
             self._rounds[subject] = _Round(policy, first_ns)
         return subject in self._rounds
 
-    def evidence(self, subject: str, robot: str, now_ns: int) -> tuple[Contribution, int] | None:
+    def evidence(self, subject: str, robot: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
         """Return a robot's unexpired evidence on an open subject, and its age in ns."""
         current = self._rounds.get(subject)
         held = None if current is None else current.held.get(robot)
@@ -193,7 +193,7 @@ class Subjects:
         while len(self._closed_ns) > 4 * self._open_max:
             self._closed_ns.popitem(last=False)
 
-    def view(self, subject: str, now_ns: int, given: Fused | None = None) -> View:
+    def view(self, subject: str, now_ns: int, given: Fused | None = None) -> RoundView:
         """
         Return a view of a subject's fresh evidence; it is empty without evidence.
 
@@ -204,10 +204,10 @@ class Subjects:
         if current is not None and current.policy.gossip is Gossip.EXACT:
             fused = _fused(current, now_ns)
         if current is None or fused is None:
-            return View((), '', 0.0)
+            return RoundView((), '', 0.0)
         best = int(fused.probabilities.argmax())
         confidence = float(fused.probabilities[best])
-        return View(fused.voters, current.policy.labels[best], confidence)
+        return RoundView(fused.voters, current.policy.labels[best], confidence)
 
     def verdict(
         self, subject: str, now_ns: int, alive: Collection[str], given: Fused | None = None
@@ -265,11 +265,11 @@ class Subjects:
         )
 
 
-def _version(contribution: Contribution) -> tuple[int, int]:
+def _version(contribution: RobotEvidence) -> tuple[int, int]:
     return contribution.incarnation, contribution.sequence
 
 
-def _plausible(contribution: Contribution, labels: int) -> bool:
+def _plausible(contribution: RobotEvidence, labels: int) -> bool:
     return (
         len(contribution.log_likelihood) == labels
         and labels > 0

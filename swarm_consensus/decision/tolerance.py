@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.protocols.agreement.messages import ROBOTS_MAX
-from swarm_consensus.protocols.agreement.quorum import Thresholds, faults_most
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes, faults_most
 from swarm_consensus.protocols.values import value
 
 # Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have
@@ -56,7 +56,7 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
 def tolerance_problem(robots: int, faults: int, lies: bool) -> str:
     """Return why a swarm cannot tolerate this many faults and the fix, or '' if it can."""
     try:
-        Thresholds(robots, faults, lies)
+        QuorumSizes(robots, faults, lies)
     except ValueError as error:
         instead = 'add robots, or lower agreed_faults_max'
         if lies and faults <= faults_most(robots, False):

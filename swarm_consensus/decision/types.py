@@ -68,7 +68,7 @@ class Status(IntEnum):
 
 
 @value
-class Contribution:
+class RobotEvidence:
     """
     One robot's latest evidence on one subject, as sent between robots.
 

@@ -8,11 +8,11 @@ import numpy as np
 from rich.table import Table
 
 from swarm_consensus.demo.score import share, wilson
-from swarm_consensus.demo.show import Outcome
+from swarm_consensus.demo.show import DemoOutcome
 from swarm_consensus.demo.views import view_of
 
 
-def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
+def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
     """Return (name, value, remark) for each row of the summary table."""
     score = outcome.score
     result = []
@@ -48,7 +48,7 @@ def rows(outcome: Outcome) -> list[tuple[str, str, str]]:
     return result
 
 
-def table(outcome: Outcome) -> Table:
+def table(outcome: DemoOutcome) -> Table:
     """Return the summary table."""
     result = Table(title='What came of it', title_justify='left')
     for name, justify in (('', 'left'), ('', 'right'), ('', 'left')):
@@ -59,7 +59,7 @@ def table(outcome: Outcome) -> Table:
     return result
 
 
-def plot(outcome: Outcome, path: Path) -> None:
+def plot(outcome: DemoOutcome, path: Path) -> None:
     """
     Draw accuracies with their confidence intervals, and the latency of each sign.
 

@@ -32,7 +32,7 @@ class Sign:
 
 
 @dataclass(slots=True)
-class Score:
+class SignScore:
     """The signs shown so far."""
 
     robots: Sequence[str]

@@ -25,7 +25,7 @@ from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.decision.types import Decision
 from swarm_consensus.demo.digits import LABELS, TrainedModel, train
-from swarm_consensus.demo.score import Score, Sign, fuse_centrally, guess
+from swarm_consensus.demo.score import Sign, SignScore, fuse_centrally, guess
 from swarm_consensus.demo.stage import Stage
 from swarm_consensus.demo.views import look, scene_of, view_of
 from swarm_consensus.protocols.values import value
@@ -38,7 +38,7 @@ AGAIN_S = 1.0
 
 
 @value
-class Options:
+class DemoOptions:
     """
     Options of the demo.
 
@@ -64,14 +64,14 @@ class Moment:
     :param decision: decision on the latest sign; None if there was none.
     """
 
-    score: Score
+    score: SignScore
     live: tuple[str, ...]
     leader: str
     decision: Decision | None
 
 
 @dataclass(slots=True)
-class Outcome:
+class DemoOutcome:
     """
     Result of the demo.
 
@@ -81,7 +81,7 @@ class Outcome:
     :param faults: reasons why the demo failed; empty on success.
     """
 
-    score: Score
+    score: SignScore
     model: TrainedModel
     log: list[Decision] = field(default_factory=list)
     digest: str = ''
@@ -91,7 +91,7 @@ class Outcome:
     faults: list[str] = field(default_factory=list)
 
 
-def swarm_yaml(options: Options, model: TrainedModel, domain_id: int) -> str:
+def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str:
     """Return the swarm.yaml of the demonstration, as a user would write it."""
     content = {
         'swarm': 'digits',
@@ -126,8 +126,8 @@ def swarm_yaml(options: Options, model: TrainedModel, domain_id: int) -> str:
 
 
 def perform(
-    options: Options, say: Callable[[str], None], watch: Callable[[Moment], None]
-) -> Outcome:
+    options: DemoOptions, say: Callable[[str], None], watch: Callable[[Moment], None]
+) -> DemoOutcome:
     """
     Run the demonstration.
 
@@ -150,12 +150,12 @@ def perform(
 
 
 def _perform(
-    options: Options,
+    options: DemoOptions,
     model: TrainedModel,
     domain_id: int,
     say: Callable[[str], None],
     watch: Callable[[Moment], None],
-) -> Outcome:
+) -> DemoOutcome:
     folder = options.output
     file = folder / 'swarm.yaml'
     file.write_text(swarm_yaml(options, model, domain_id), encoding='utf-8')
@@ -234,7 +234,7 @@ class _Course:
 
     def __init__(
         self,
-        options: Options,
+        options: DemoOptions,
         model: TrainedModel,
         stage: Stage,
         supervisor: Supervisor,
@@ -250,10 +250,10 @@ class _Course:
         self._say = say
         self._watch = watch
         self._random = np.random.default_rng(options.seed + 1)
-        self._outcome = Outcome(Score(robots), model)
+        self._outcome = DemoOutcome(SignScore(robots), model)
         self._back = ''
 
-    def run(self) -> Outcome:
+    def run(self) -> DemoOutcome:
         """Show all signs and compare the logs."""
         signs = self._options.signs
         kill_at, return_at = signs // 2, signs - signs // 4

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from swarm_consensus.protocols.event_log import chunks
-from swarm_consensus.protocols.event_log.records import Record
+from swarm_consensus.protocols.event_log.records import StreamRecord
 
 # A record without data is a tombstone. It is kept this long so that readers see it.
 REMOVED_NS = 24 * 3600 * 1_000_000_000
@@ -13,12 +13,14 @@ REMOVED_NS = 24 * 3600 * 1_000_000_000
 _CHUNK_BYTES = 1 << 18
 
 
-def newest_of(records: Iterable[Record]) -> dict[str, int]:
+def newest_of(records: Iterable[StreamRecord]) -> dict[str, int]:
     """Return the offset of the newest record of each key."""
     return {record.key: record.offset for record in records}
 
 
-def kept(records: Iterable[Record], newest: dict[str, int], now_ns: int) -> Iterator[Record]:
+def kept(
+    records: Iterable[StreamRecord], newest: dict[str, int], now_ns: int
+) -> Iterator[StreamRecord]:
     """Yield the records that survive compaction."""
     for record in records:
         if newest.get(record.key) != record.offset:
@@ -27,7 +29,7 @@ def kept(records: Iterable[Record], newest: dict[str, int], now_ns: int) -> Iter
             yield record
 
 
-def compacted_chunks(records: Sequence[Record], at: int, epoch: int) -> Iterator[bytes]:
+def compacted_chunks(records: Sequence[StreamRecord], at: int, epoch: int) -> Iterator[bytes]:
     """
     Encode records as file chunks.
 

@@ -18,9 +18,9 @@ from contextlib import contextmanager
 from swarm_consensus.event_log.book import Key, StreamBook
 from swarm_consensus.event_log.errors import StreamError
 from swarm_consensus.event_log.partition import NEVER, Partition
-from swarm_consensus.event_log.question import ASK_NS, Question
+from swarm_consensus.event_log.question import ASK_NS, CopyQuery
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.event_log.transfers import Incoming, Outgoing
+from swarm_consensus.event_log.transfers import IncomingBatch, OutgoingBatch
 from swarm_consensus.protocols.event_log import batches
 from swarm_consensus.protocols.event_log.holders import SwarmView, holders
 from swarm_consensus.protocols.event_log.messages import (
@@ -62,7 +62,7 @@ class Copies:
         book: StreamBook,
         copies: Mapping[str, int],
         floor: int,
-        outgoing: Outgoing,
+        outgoing: OutgoingBatch,
         wall_ns: Callable[[], int],
         complain: Callable[[str, str], object],
         now_ns: int,
@@ -74,7 +74,7 @@ class Copies:
         self._wall_ns = wall_ns
         self._complain = complain
         self._view = SwarmView()
-        self._question = Question(floor + 1, now_ns)
+        self._question = CopyQuery(floor + 1, now_ns)
         self._tell_ns = now_ns
         self._pause_ns = TELL_NS
         self.due_ns = now_ns
@@ -305,7 +305,7 @@ class Copies:
         end = 0 if stream is None else stream.end
         source = self._source(partition, end)
         if source:
-            partition.incoming = Incoming(source, end, now_ns)
+            partition.incoming = IncomingBatch(source, end, now_ns)
             self.due_ns = min(self.due_ns, partition.incoming.due_ns)
         elif ack and not own and writer in self._view.heard:
             source = writer
@@ -339,7 +339,7 @@ class Copies:
             stream = self._stream(partition)
             if piece.offset != (0 if stream is None else stream.end):
                 return
-            incoming = partition.incoming = Incoming(sender, piece.offset, now_ns)
+            incoming = partition.incoming = IncomingBatch(sender, piece.offset, now_ns)
         if (incoming.source, incoming.offset) != (sender, piece.offset):
             return
         data = incoming.take(piece, now_ns)

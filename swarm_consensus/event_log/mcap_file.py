@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Self, cast
 
 from swarm_consensus.protocols.event_log import chunks, segments
-from swarm_consensus.protocols.event_log.records import Channel, Record
+from swarm_consensus.protocols.event_log.records import Channel, StreamRecord
 from swarm_consensus.protocols.event_log.segments import Contents, Origin
 
 EPOCH = 1
@@ -33,7 +33,7 @@ class McapFile:
         self._numbers: dict[Channel, int] = {}
         self.count = 0
 
-    def write(self, records: Sequence[Record]) -> None:
+    def write(self, records: Sequence[StreamRecord]) -> None:
         """
         Write records in offset order.
 

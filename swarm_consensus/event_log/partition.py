@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.event_log.book import Key
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.event_log.transfers import Incoming
+from swarm_consensus.event_log.transfers import IncomingBatch
 from swarm_consensus.protocols.event_log.messages import Holding
 
 NEVER = 1 << 62
@@ -32,7 +32,7 @@ class Partition:
         self.known: dict[str, Holding] = {}
         self.acked: dict[str, int] = {}
         self.waiting: dict[str, int] = {}
-        self.incoming: Incoming | None = None
+        self.incoming: IncomingBatch | None = None
         self.pause_ns = 0
         self.mark = (0, 0)
         self.is_open = False

@@ -17,7 +17,7 @@ ASK_NS = SECOND // 4
 SETTLED_NS = 4 * SECOND
 
 
-class Question:
+class CopyQuery:
     """
     The startup query of one boot.
 

@@ -14,9 +14,9 @@ import errno
 from swarm_consensus.event_log.errors import NoSuchOffsetError, StreamError
 from swarm_consensus.event_log.files import Files
 from swarm_consensus.protocols.event_log import chunks, segments
-from swarm_consensus.protocols.event_log.batches import Batch, checksum_of, runs_from
-from swarm_consensus.protocols.event_log.producers import Run
-from swarm_consensus.protocols.event_log.records import Missing, Page, Reason, Record
+from swarm_consensus.protocols.event_log.batches import RecordBatch, checksum_of, runs_from
+from swarm_consensus.protocols.event_log.producers import ProducerRun
+from swarm_consensus.protocols.event_log.records import Missing, Reason, StreamPage, StreamRecord
 from swarm_consensus.protocols.event_log.segments import Contents, FormatError, Gap, Origin
 
 # Most origins are much smaller; with many long producer names, the whole file is read.
@@ -99,7 +99,7 @@ class StreamReader:
 
     # -- reading ----------------------------------------------------------------------------------
 
-    def read(self, offset: int, count_max: int = 1_000, bytes_max: int = 1 << 20) -> Page:
+    def read(self, offset: int, count_max: int = 1_000, bytes_max: int = 1 << 20) -> StreamPage:
         """
         Return records starting at an offset; the page is empty at the end of the stream.
 
@@ -111,7 +111,7 @@ class StreamReader:
         end = self.end
         if not 0 <= offset <= end:
             raise NoSuchOffsetError(offset, end)
-        found: list[Record] = []
+        found: list[StreamRecord] = []
         missing: list[Missing] = []
         if offset < self.start:
             missing.append(Missing(Reason.EXPIRED, offset, self.start, self.start - offset))
@@ -132,7 +132,7 @@ class StreamReader:
                 offset = record.offset + 1
                 if len(found) >= count_max or size >= bytes_max:
                     break
-        return Page(tuple(found), offset, end, tuple(missing))
+        return StreamPage(tuple(found), offset, end, tuple(missing))
 
     def ends_in_damage(self) -> bool:
         """
@@ -174,7 +174,7 @@ class StreamReader:
         records = self.read(offset - 1, 1).records
         return checksum_of(records[0]) if records and records[0].offset == offset - 1 else 0
 
-    def batch(self, offset: int, bytes_max: int) -> Batch | None:
+    def batch(self, offset: int, bytes_max: int) -> RecordBatch | None:
         """
         Return complete writes starting at an offset, or None if there are none.
 
@@ -191,12 +191,12 @@ class StreamReader:
                 return batch
         return None
 
-    def _batch(self, segment: Segment, first: int, bytes_max: int) -> Batch | None:
+    def _batch(self, segment: Segment, first: int, bytes_max: int) -> RecordBatch | None:
         contents = self._contents_of(segment)
         begin = max(0, bisect_right(contents.first, first) - 1)
         behind_gaps = {gap.end for gap in contents.gaps}
-        records: list[Record] = []
-        runs: list[Run] = []
+        records: list[StreamRecord] = []
+        runs: list[ProducerRun] = []
         size, end = 0, first
         for chunk in range(begin, len(contents.at)):
             if contents.first[chunk] in behind_gaps and contents.first[chunk] > first:
@@ -213,11 +213,11 @@ class StreamReader:
                 break
         if not records:
             return None
-        before: tuple[Run, ...] = ()
+        before: tuple[ProducerRun, ...] = ()
         if first <= contents.first[0]:
             origin = segments.read_origin(self._read(segment, 0, contents.at[0]))
             before = () if origin is None else origin[0].runs
-        return Batch(first, end, tuple(records), tuple(runs), before)
+        return RecordBatch(first, end, tuple(records), tuple(runs), before)
 
     # -- positions ---------------------------------------------------------------------------------
 
@@ -228,7 +228,7 @@ class StreamReader:
         """Return the end offset of a segment."""
         return self.end if place + 1 == len(self._segments) else self._segments[place + 1].first
 
-    def _next_records(self, segment: Segment, offset: int) -> list[Record]:
+    def _next_records(self, segment: Segment, offset: int) -> list[StreamRecord]:
         """Return the records at or after an offset from the first chunk that has any."""
         contents = self._contents_of(segment)
         chunk = max(0, bisect_right(contents.first, offset) - 1)
@@ -237,7 +237,7 @@ class StreamReader:
 
     def _records(
         self, segment: Segment, contents: Contents, chunk: int, offset: int
-    ) -> list[Record]:
+    ) -> list[StreamRecord]:
         if chunk >= len(contents.at):
             return []
         data = self._chunk(segment, contents, chunk)
@@ -272,7 +272,7 @@ class StreamReader:
         else:
             missing.append(Missing(Reason.COMPACTED, first, end, end - first))
 
-    def _all_records(self, place: int) -> Iterator[Record]:
+    def _all_records(self, place: int) -> Iterator[StreamRecord]:
         """Yield all records of a segment."""
         contents = self._contents_of(self._segments[place])
         for chunk in range(len(contents.at)):

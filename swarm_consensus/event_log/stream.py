@@ -16,13 +16,13 @@ from swarm_consensus.event_log.errors import RefusedError, StreamError, StreamFu
 from swarm_consensus.event_log.files import UNFINISHED, Files
 from swarm_consensus.event_log.reading import Segment, StreamReader
 from swarm_consensus.protocols.event_log import chunks, segments
-from swarm_consensus.protocols.event_log.batches import Batch
+from swarm_consensus.protocols.event_log.batches import RecordBatch
 from swarm_consensus.protocols.event_log.mcap import END
-from swarm_consensus.protocols.event_log.producers import Producers, Run
+from swarm_consensus.protocols.event_log.producers import ProducerRun, Producers
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
-    Record,
+    RecordAppend,
+    StreamRecord,
     StreamSettings,
     refusal_reason,
 )
@@ -133,7 +133,7 @@ class Stream(StreamReader):
 
     # -- writing ----------------------------------------------------------------------------------
 
-    def append(self, appends: Sequence[Append], now_ns: int) -> list[Appended]:
+    def append(self, appends: Sequence[RecordAppend], now_ns: int) -> list[Appended]:
         """
         Write records atomically and durably, and return the offset of each append.
 
@@ -150,8 +150,8 @@ class Stream(StreamReader):
             if reason:
                 raise RefusedError(f'stream {self._name}: {reason}')
         producers = self._producers.copy()
-        records: list[Record] = []
-        runs: list[Run] = []
+        records: list[StreamRecord] = []
+        runs: list[ProducerRun] = []
         results = []
         begin = self.end
         for each in appends:
@@ -164,13 +164,13 @@ class Stream(StreamReader):
             for place, record in enumerate(new):
                 published_ns = record.published_ns or now_ns
                 records.append(
-                    Record(
+                    StreamRecord(
                         *(offset + place, now_ns, published_ns, record.data),
                         *(record.channel, record.key),
                     )
                 )
             if each.producer and new:
-                run = Run(each.producer, each.number + result.repeated, offset, len(new))
+                run = ProducerRun(each.producer, each.number + result.repeated, offset, len(new))
                 producers.note(run)
                 runs.append(run)
         if records:
@@ -178,7 +178,7 @@ class Stream(StreamReader):
             self._producers = producers
         return results
 
-    def copy(self, batch: Batch, now_ns: int) -> None:
+    def copy(self, batch: RecordBatch, now_ns: int) -> None:
         """
         Durably write a batch from another robot, keeping its offsets.
 
@@ -211,8 +211,8 @@ class Stream(StreamReader):
 
     def _write(
         self,
-        records: Sequence[Record],
-        runs: Sequence[Run],
+        records: Sequence[StreamRecord],
+        runs: Sequence[ProducerRun],
         now_ns: int,
         span: tuple[int, int] | None = None,
     ) -> None:
@@ -368,7 +368,7 @@ class Stream(StreamReader):
             newest |= newest_of(self._all_records(place))
         place = 0
         while place < len(self._segments) - 1:
-            records: list[Record] = []
+            records: list[StreamRecord] = []
             end, size = place, 0
             while end < len(self._segments) - 1 and size < self.settings.segment_bytes:
                 for record in kept(self._all_records(end), newest, now_ns):
@@ -382,7 +382,7 @@ class Stream(StreamReader):
         contents = self._contents_of(self._segments[place])
         return contents.closed and not contents.gaps
 
-    def _replace(self, begin: int, end: int, records: list[Record]) -> None:
+    def _replace(self, begin: int, end: int, records: list[StreamRecord]) -> None:
         """Replace several segments with one that contains the given records."""
         old = self._segments[begin:end]
         behind = self._segments[end]

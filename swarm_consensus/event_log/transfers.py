@@ -18,7 +18,7 @@ PIECE_NS, PIECE_NS_MAX = SECOND, 16 * SECOND
 KEPT_MAX = 8
 
 
-class Incoming:
+class IncomingBatch:
     """
     A batch that is being received.
 
@@ -72,7 +72,7 @@ class Cut:
     checksum: int
 
 
-class Outgoing:
+class OutgoingBatch:
     """
     Splitter and cache for outgoing batches.
 

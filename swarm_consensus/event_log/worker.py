@@ -21,9 +21,9 @@ from swarm_consensus.event_log.errors import NoSuchOffsetError, StreamError
 from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.protocols.event_log.messages import Letter
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
-    Page,
+    RecordAppend,
+    StreamPage,
     StreamSettings,
     refusal_reason,
 )
@@ -44,7 +44,7 @@ BUSY_S = 0.0005
 
 
 @value
-class Refusal:
+class StreamRefusal:
     """
     Reason why a request failed.
 
@@ -65,7 +65,7 @@ class StreamReport:
     size_bytes: int
 
 
-Done = Callable[[Appended | Refusal], object]
+Done = Callable[[Appended | StreamRefusal], object]
 # Factory for `Copies`; takes the streams, an error callback and the time in ns.
 MakeCopies = Callable[[StreamBook, Callable[[str, str], object], int], Copies]
 _NOT_OPEN = 'this robot is still finding out what others have of it; try again'
@@ -78,7 +78,7 @@ class _Append:
     def __init__(
         self,
         stream: str,
-        make: Callable[[], Append],
+        make: Callable[[], RecordAppend],
         done: Done | None,
         copies: int = 1,
         until_s: float = 0.0,
@@ -164,7 +164,7 @@ class StreamWorker:
     # -- thread-safe methods -----------------------------------------------------------------------
 
     def append(
-        self, stream: str, append: Append, done: Done, copies: int = 1, wait_s: float = 0.0
+        self, stream: str, append: RecordAppend, done: Done, copies: int = 1, wait_s: float = 0.0
     ) -> None:
         """
         Write records and pass their offset, or a refusal, to `done`.
@@ -175,7 +175,7 @@ class StreamWorker:
         settings = self.settings.get(stream)
         reason = self._unknown(stream) if settings is None else refusal_reason(append, settings)
         if reason:
-            done(Refusal(reason))
+            done(StreamRefusal(reason))
         elif copies:
             until_s = time.monotonic() + wait_s
             self._turns.put(self._appends, _Append(stream, lambda: append, done, copies, until_s))
@@ -187,7 +187,7 @@ class StreamWorker:
         """Queue a callback that receives `Copies` and the time in ns."""
         self._turns.put(self._news, news)
 
-    def keep(self, stream: str, make: Callable[[], Append]) -> None:
+    def keep(self, stream: str, make: Callable[[], RecordAppend]) -> None:
         """
         Write records soon; a failure only causes a warning.
 
@@ -203,7 +203,7 @@ class StreamWorker:
         stream: str,
         begin: Callable[[Stream], int],
         count_max: int,
-        done: Callable[[Page | Refusal], object],
+        done: Callable[[StreamPage | StreamRefusal], object],
         wait_s: float = 0.0,
     ) -> None:
         """
@@ -215,11 +215,11 @@ class StreamWorker:
         """
         key = key_of(stream, self._robot)
         if key.writer == self._robot and key.stream not in self.settings:
-            done(Refusal(self._unknown(stream)))
+            done(StreamRefusal(self._unknown(stream)))
             return
         offset = -1
 
-        def ask(opened: Stream) -> Page:
+        def ask(opened: Stream) -> StreamPage:
             nonlocal offset
             # Resolve the offset only once, so that retries do not skip new records.
             offset = begin(opened) if offset < 0 else offset
@@ -310,7 +310,7 @@ class StreamWorker:
                 append.done(each.result)
             elif closing or append.until_s * 1e9 <= now_ns:
                 reason = f'the records are on {count} of {append.copies} robots so far'
-                append.done(Refusal(reason, certain=False))
+                append.done(StreamRefusal(reason, certain=False))
             else:
                 self._copied.append(each)
         if any(copies.is_open(each.stream) for each in self._early):
@@ -320,7 +320,7 @@ class StreamWorker:
 
     def _write(self, appends: list[_Append]) -> None:
         """Write the pending appends in one batch per stream."""
-        batches: dict[str, list[tuple[_Append, Append]]] = {}
+        batches: dict[str, list[tuple[_Append, RecordAppend]]] = {}
         sizes: dict[str, int] = {}
         pause_s = time.monotonic() + BUSY_S
         for each in appends:
@@ -346,14 +346,14 @@ class StreamWorker:
             return True
         is_late = self._turns.closing or len(self._early) >= KEPT_MAX
         if each.done is not None and (is_late or each.until_s <= time.monotonic()):
-            each.done(Refusal(f'stream {each.stream}: {_NOT_OPEN}'))
+            each.done(StreamRefusal(f'stream {each.stream}: {_NOT_OPEN}'))
         elif is_late:
             self._complain(each.stream, f'records are dropped: {_NOT_OPEN}')
         else:
             self._early.append(each)
         return False
 
-    def _made(self, each: _Append) -> Append | None:
+    def _made(self, each: _Append) -> RecordAppend | None:
         """Build the records of an append; return None if they are empty or invalid."""
         try:
             append = each.make()
@@ -368,13 +368,13 @@ class StreamWorker:
             self._complain(each.stream, reason)
         return None if reason else append
 
-    def _write_batch(self, name: str, batch: list[tuple[_Append, Append]]) -> None:
+    def _write_batch(self, name: str, batch: list[tuple[_Append, RecordAppend]]) -> None:
         results = self._written(name, [append for _, append in batch])
         for (each, append), result in zip(batch, results, strict=True):
             if each.done is None:
-                if isinstance(result, Refusal):
+                if isinstance(result, StreamRefusal):
                     self._complain(name, result.reason)
-            elif each.copies < 2 or isinstance(result, Refusal):
+            elif each.copies < 2 or isinstance(result, StreamRefusal):
                 each.done(result)
             else:
                 end = result.end(len(append.records)) or self._end(name)
@@ -385,14 +385,16 @@ class StreamWorker:
         assert stream is not None
         return stream.end
 
-    def _written(self, name: str, appends: list[Append]) -> Sequence[Appended | Refusal]:
+    def _written(
+        self, name: str, appends: list[RecordAppend]
+    ) -> Sequence[Appended | StreamRefusal]:
         key = Key(self._robot, name)
         try:
             stream = self._book.opened(key, time.time_ns())
             assert stream is not None
             results = stream.append(appends, time.time_ns())
         except StreamError as error:
-            return [Refusal(str(error), certain=self._book.is_usable(key))] * len(appends)
+            return [StreamRefusal(str(error), certain=self._book.is_usable(key))] * len(appends)
         self._warned.pop(name, None)
         if self._copies is not None:
             self._copies.wrote(name, time.monotonic_ns())
@@ -405,8 +407,8 @@ class StreamWorker:
             try:
                 answer = self._answer_to(question)
             except StreamError as error:
-                answer = Refusal(str(error))
-        if isinstance(answer, Page) and not answer.records and not answer.missing:
+                answer = StreamRefusal(str(error))
+        if isinstance(answer, StreamPage) and not answer.records and not answer.missing:
             if now_s < question.until_s and not closing:
                 return False
         question.done(answer)
@@ -419,11 +421,11 @@ class StreamWorker:
         if stream is None:
             holders = () if self._copies is None else self._copies.holders(key)
             there = f'; ask {" or ".join(holders)}' if holders else ''
-            return Refusal(f"this robot has no copy of '{key.stream}' of {key.writer}{there}")
+            return StreamRefusal(f"this robot has no copy of '{key.stream}' of {key.writer}{there}")
         try:
             return question.ask(stream)
         except NoSuchOffsetError as error:
             if own:
                 raise
             reason = f'{name_of(key, self._robot)} ends at {error.end} so far'
-            return Refusal(reason, certain=False)
+            return StreamRefusal(reason, certain=False)

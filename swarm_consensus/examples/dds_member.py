@@ -82,7 +82,7 @@ WATCHED = (('/decision', Decision, LATCHED), ('/belief', Belief, PASSING))
 
 
 @dataclass(frozen=True)
-class Seen:
+class SeenMessage:
     """
     A message that a robot published.
 
@@ -93,7 +93,7 @@ class Seen:
     what: Belief | Decision
 
 
-class Member:
+class DdsMember:
     """
     A participant of the swarm's DDS domain.
 
@@ -123,7 +123,7 @@ class Member:
         """Namespaces of the robots found so far, sorted."""
         return sorted({robot for robot, _, _ in self._readers.values()})
 
-    def watch(self, seconds: float) -> Iterator[Seen]:
+    def watch(self, seconds: float) -> Iterator[SeenMessage]:
         """
         Yield the robots' beliefs and decisions, including earlier decisions.
 
@@ -135,7 +135,7 @@ class Member:
             for robot, kind, reader in tuple(self._readers.values()):
                 for sample in reader.take(TAKE_MAX):
                     if isinstance(sample, kind):  # skip writer state changes, which have no data
-                        yield Seen(robot, sample)  # type: ignore[arg-type]
+                        yield SeenMessage(robot, sample)  # type: ignore[arg-type]
             self._news.wait(duration(seconds=min(left, 1.0)))
 
     def _find_topics(self) -> None:
@@ -271,7 +271,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     propose.add_argument('--request-id', default='', help='applied once, however often it is used')
     propose.add_argument('--timeout', type=float, default=20.0, metavar='SECONDS')
     given = parser.parse_args(arguments)
-    member = Member()
+    member = DdsMember()
     if given.verb == 'watch':
         for seen in member.watch(given.seconds):
             print(in_words(seen.robot, seen.what), flush=True)

@@ -6,7 +6,7 @@ from enum import Enum
 from importlib.util import find_spec
 from pathlib import Path
 
-from swarm_consensus.feed.source import FeedError, Source
+from swarm_consensus.feed.source import FeedError, FeedSource
 
 IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
 VIDEO_SUFFIXES = ('.avi', '.m4v', '.mkv', '.mov', '.mp4', '.mpeg', '.mpg', '.ts', '.webm')
@@ -47,7 +47,7 @@ def require(module: str, purpose: str) -> None:
         raise FeedError(f'{purpose} needs {module}, of the extra `feed`: pip install av rosbags')
 
 
-def open_source(path: Path, fps: float) -> Source:
+def open_source(path: Path, fps: float) -> FeedSource:
     """
     Open a source.
 

@@ -11,7 +11,14 @@ from numpy.typing import NDArray
 from PIL import Image, ImageOps
 
 from swarm_consensus.feed.messages import image_message
-from swarm_consensus.feed.source import IMAGE, SECOND, FeedError, Item, Role, Stream
+from swarm_consensus.feed.source import (
+    IMAGE,
+    SECOND,
+    FeedError,
+    SensorRole,
+    SourceMessage,
+    SourceTopic,
+)
 
 
 class ImageFiles:
@@ -20,13 +27,13 @@ class ImageFiles:
     def __init__(self, path: Path, files: Sequence[Path], fps: float) -> None:
         self._files = sorted(files, key=_natural_order)
         self._period_ns = round(SECOND / fps)
-        self.streams: Sequence[Stream] = [Stream(str(path), IMAGE, Role.IMAGE)]
+        self.streams: Sequence[SourceTopic] = [SourceTopic(str(path), IMAGE, SensorRole.IMAGE)]
         self.duration_ns: int | None = len(files) * self._period_ns
 
-    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+    def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
         for number, file in enumerate(self._files):
-            yield Item(streams[0], number * self._period_ns, image_message(_read(file)))
+            yield SourceMessage(streams[0], number * self._period_ns, image_message(_read(file)))
 
 
 def _natural_order(file: Path) -> list[str | float]:

@@ -14,7 +14,7 @@ import yaml
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.supervision import Event, EventKind
+from swarm_consensus.composition.supervision import ProcessEvent, ProcessEventKind
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.feed.source import FeedError
@@ -72,7 +72,7 @@ class LocalRobot:
     def _on_line(self, label: str, line: str) -> None:
         self._log.setdefault(label, deque(maxlen=LOG_LINES)).append(line)
 
-    def _on_event(self, event: Event) -> None:
-        if event.kind in (EventKind.FAILED, EventKind.DIED):
+    def _on_event(self, event: ProcessEvent) -> None:
+        if event.kind in (ProcessEventKind.FAILED, ProcessEventKind.DIED):
             lines = [f'{event.label} has ended:', *self._log.get(event.label, ()), ADVICE]
             self._failure = '\n'.join(lines)

@@ -17,17 +17,17 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.feed.messages import converted, headers, message_class
 from swarm_consensus.feed.results import Results
-from swarm_consensus.feed.routes import Consumer, Input, Plan, Route
+from swarm_consensus.feed.routes import FeedPlan, FeedTarget, Input, Route
 from swarm_consensus.feed.session import Session
-from swarm_consensus.feed.source import SECOND, FeedError, Item, Role, Source
+from swarm_consensus.feed.source import SECOND, FeedError, FeedSource, SensorRole, SourceMessage
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.live.stage_statuses import stage_status
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.views.detectors import DETECTION, OK
 
 QOS = {
-    Role.TF: QoSProfile(depth=100),
-    Role.TF_STATIC: QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL),
+    SensorRole.TF: QoSProfile(depth=100),
+    SensorRole.TF_STATIC: QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL),
 }
 SENSOR_QOS = QoSProfile(depth=5)
 DIAGNOSTICS_QOS = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
@@ -36,7 +36,7 @@ SUBSCRIBE_S = 1.5
 DELIVERY_S = 2
 
 
-class Player:
+class FeedPlayer:
     """
     Plays a source according to a plan.
 
@@ -47,7 +47,7 @@ class Player:
     :ivar problems: the newest warning or error of each stage of the robots' perception.
     """
 
-    def __init__(self, session: Session, plan: Plan, rate: float, timeout_s: float) -> None:
+    def __init__(self, session: Session, plan: FeedPlan, rate: float, timeout_s: float) -> None:
         self._session = session
         self._plan = plan
         self._rate = rate
@@ -74,7 +74,9 @@ class Player:
                 if wanted.needed and wanted.topic in self._publishers:
                     self._wait_for_subscription(consumer, wanted)
 
-    def play(self, source: Source, every_frame: bool, progress: Callable[[Item], None]) -> None:
+    def play(
+        self, source: FeedSource, every_frame: bool, progress: Callable[[SourceMessage], None]
+    ) -> None:
         """
         Play a source once, and wait for the result of its last image.
 
@@ -114,7 +116,7 @@ class Player:
         for publisher in self._publishers.values():
             publisher.wait_for_all_acked(Duration(seconds=DELIVERY_S))
 
-    def _wait_for_subscription(self, consumer: Consumer, wanted: Input) -> None:
+    def _wait_for_subscription(self, consumer: FeedTarget, wanted: Input) -> None:
         def subscribed() -> bool:
             return bool(self._publishers[wanted.topic].get_subscription_count())
 
@@ -128,7 +130,7 @@ class Player:
         for each in detectors:
             each.wait(self._publishers[each.consumer.sensor.topic].publish, self._timeout_s)
 
-    def _restamp(self, item: Item, start_ns: int) -> None:
+    def _restamp(self, item: SourceMessage, start_ns: int) -> None:
         for header in headers(item.message):
             recorded_ns = stamp_to_ns(header.stamp)
             if item.origin_ns is None:
@@ -140,7 +142,7 @@ class Player:
             stamp_ns = min(max(stamp_ns, 0), (2**31 - 1) * SECOND)
             header.stamp.sec, header.stamp.nanosec = divmod(stamp_ns, SECOND)
 
-    def _publish(self, item: Item, routes: list[Route], detectors: list[Results]) -> None:
+    def _publish(self, item: SourceMessage, routes: list[Route], detectors: list[Results]) -> None:
         try:
             messages = {kind: converted(item.message, kind) for kind in {r.type for r in routes}}
         except FrameError as error:

@@ -17,21 +17,21 @@ from swarm_consensus.feed.source import (
     IMAGE,
     SECOND,
     FeedError,
-    Item,
-    Role,
-    Stream,
+    SensorRole,
+    SourceMessage,
+    SourceTopic,
 )
 from swarm_consensus.nodes.convert import stamp_to_ns
 
 ROLES = {
-    IMAGE: Role.IMAGE,
-    COMPRESSED_IMAGE: Role.IMAGE,
-    'sensor_msgs/msg/CameraInfo': Role.CAMERA_INFO,
-    'sensor_msgs/msg/LaserScan': Role.SCAN,
-    'sensor_msgs/msg/PointCloud2': Role.CLOUD,
-    'nav_msgs/msg/Odometry': Role.ODOMETRY,
-    'geometry_msgs/msg/PoseWithCovarianceStamped': Role.POSE,
-    'tf2_msgs/msg/TFMessage': Role.TF,
+    IMAGE: SensorRole.IMAGE,
+    COMPRESSED_IMAGE: SensorRole.IMAGE,
+    'sensor_msgs/msg/CameraInfo': SensorRole.CAMERA_INFO,
+    'sensor_msgs/msg/LaserScan': SensorRole.SCAN,
+    'sensor_msgs/msg/PointCloud2': SensorRole.CLOUD,
+    'nav_msgs/msg/Odometry': SensorRole.ODOMETRY,
+    'geometry_msgs/msg/PoseWithCovarianceStamped': SensorRole.POSE,
+    'tf2_msgs/msg/TFMessage': SensorRole.TF,
 }
 DEPTH_ENCODINGS = ('16UC1', '32FC1')
 # A larger jump of the stamps relative to the recorder's clock means that the sensor's clock was
@@ -51,13 +51,13 @@ class Recording:
         self._path = path
         with self._opened() as reader:
             streams = {
-                each.topic: Stream(each.topic, each.msgtype, _role(reader, each))
+                each.topic: SourceTopic(each.topic, each.msgtype, _role(reader, each))
                 for each in reader.connections
                 if each.msgtype in ROLES and each.msgcount
             }
             self.duration_ns: int | None = reader.duration
             topics = sorted({each.topic for each in reader.connections})
-        self.streams: Sequence[Stream] = [streams[name] for name in sorted(streams)]
+        self.streams: Sequence[SourceTopic] = [streams[name] for name in sorted(streams)]
         if not streams:
             if any(topic.endswith('/recording') for topic in topics):
                 raise FeedError(f'{path} is the recording of a robot: run it with `swarm replay`')
@@ -66,7 +66,7 @@ class Recording:
                 f'{", ".join(topics) or "none"}'
             )
 
-    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+    def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
         with self._opened() as reader:
             connections = [
@@ -81,7 +81,7 @@ class Recording:
                     if abs(new_ns - skew_ns) > JUMP_NS:
                         origin_ns += new_ns - skew_ns
                     skew_ns = new_ns
-                yield Item(topic, logged_ns + skew_ns - origin_ns, message, origin_ns)
+                yield SourceMessage(topic, logged_ns + skew_ns - origin_ns, message, origin_ns)
 
     @contextmanager
     def _opened(self) -> Iterator[Reader]:
@@ -112,14 +112,14 @@ def _skew_ns(logged_ns: int, message: Any) -> int | None:
     return stamp_ns - logged_ns if stamp_ns > 0 else None
 
 
-def _role(reader: Reader, connection: Connection) -> Role:
+def _role(reader: Reader, connection: Connection) -> SensorRole:
     role = ROLES[connection.msgtype]
-    if role is Role.TF and connection.topic.endswith('tf_static'):
-        return Role.TF_STATIC
-    if role is Role.IMAGE:
+    if role is SensorRole.TF and connection.topic.endswith('tf_static'):
+        return SensorRole.TF_STATIC
+    if role is SensorRole.IMAGE:
         _, _, first = next(_messages(reader, [connection]))
         encoding = first.encoding if connection.msgtype == IMAGE else first.format
         named = encoding.startswith('mono16') and 'depth' in connection.topic
         if encoding.startswith(DEPTH_ENCODINGS) or named:
-            return Role.DEPTH
+            return SensorRole.DEPTH
     return role

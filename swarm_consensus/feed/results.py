@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.feed.messages import pixels_of
-from swarm_consensus.feed.routes import Consumer
+from swarm_consensus.feed.routes import FeedTarget
 from swarm_consensus.feed.session import Session
 from swarm_consensus.feed.source import FeedError
 from swarm_consensus.inference.detection.detector import Boxes
@@ -41,7 +41,7 @@ class Results:
     :ivar writer: receives each image that `wait` completes, with its boxes drawn.
     """
 
-    def __init__(self, session: Session, consumer: Consumer) -> None:
+    def __init__(self, session: Session, consumer: FeedTarget) -> None:
         self.consumer = consumer
         self.sent = self.answered = 0
         self.labels: Counter[str] = Counter()

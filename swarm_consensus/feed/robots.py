@@ -18,9 +18,9 @@ from rclpy.parameter import parameter_value_to_python
 
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
 from swarm_consensus.composition.picture_topics import camera_info_topic, places_topic
-from swarm_consensus.feed.routes import Consumer, Input, resolved
+from swarm_consensus.feed.routes import FeedTarget, Input, resolved
 from swarm_consensus.feed.session import NODE, Session
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Role
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole
 from swarm_consensus.inference.spec import InputKind
 from swarm_consensus.nodes.sensors import TOPICS
 
@@ -29,25 +29,25 @@ ADOPT_MODEL = 'swarm_consensus/srv/AdoptModel'
 DETECTIONS = 'vision_msgs/msg/Detection2DArray'
 TF_MESSAGE = 'tf2_msgs/msg/TFMessage'
 SENSORS = {
-    InputKind.IMAGE: (Role.IMAGE, IMAGE),
-    InputKind.COMPRESSED_IMAGE: (Role.IMAGE, COMPRESSED_IMAGE),
-    InputKind.LASER_SCAN: (Role.SCAN, 'sensor_msgs/msg/LaserScan'),
+    InputKind.IMAGE: (SensorRole.IMAGE, IMAGE),
+    InputKind.COMPRESSED_IMAGE: (SensorRole.IMAGE, COMPRESSED_IMAGE),
+    InputKind.LASER_SCAN: (SensorRole.SCAN, 'sensor_msgs/msg/LaserScan'),
 }
-RANGES = {'depth': Role.DEPTH, 'scan': Role.SCAN, 'cloud': Role.CLOUD}
+RANGES = {'depth': SensorRole.DEPTH, 'scan': SensorRole.SCAN, 'cloud': SensorRole.CLOUD}
 # Discovery counts as complete when no further node has appeared for this long.
 QUIET_S = 2.0
 LOOK_S = 0.25
 CALL_S, CALLS_MAX = 3.0, 10
 
 
-def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[Consumer]:
+def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[FeedTarget]:
     """
     Return the inference nodes that process images or scans.
 
     :param robots: robot names; empty means all discovered robots.
     :raises FeedError: a robot has no such node after `wait_s`.
     """
-    found: dict[tuple[str, str], Consumer | None] = {}
+    found: dict[tuple[str, str], FeedTarget | None] = {}
     changed_s = start_s = time.monotonic()
     while True:
         for name, namespace in session.node.get_node_names_and_namespaces():
@@ -99,7 +99,7 @@ def _is_inference(node: Node, name: str, namespace: str) -> bool:
     return any(ADOPT_MODEL in types for _, types in services)
 
 
-def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
+def _consumer(session: Session, name: str, namespace: str) -> FeedTarget | None:
     """Describe an inference_node; return None if its input is a tensor."""
     base = namespace.rstrip('/')
     values = _parameters(session, f'{base}/{name}')
@@ -120,20 +120,20 @@ def _consumer(session: Session, name: str, namespace: str) -> Consumer | None:
 
     role, message_type = SENSORS[kind]
     topic = values['topic'] or TOPICS[kind]
-    others = [Input(Role.ODOMETRY, f'{base}/odom', needed=False)]
+    others = [Input(SensorRole.ODOMETRY, f'{base}/odom', needed=False)]
     if values.get('places', 'none') != 'none':
         # Older releases read transforms only from /tf and /tf_static.
         static = [each for each in taken if each[0].endswith('static')]
         moving = [each for each in taken if each not in static]
         others += [
-            Input(Role.CAMERA_INFO, resolved(camera_info_topic(values), base)),
-            Input(Role.TF, in_graph(moving, TF_MESSAGE, 'tf'), needed=False),
-            Input(Role.TF_STATIC, in_graph(static, TF_MESSAGE, 'tf_static'), needed=False),
+            Input(SensorRole.CAMERA_INFO, resolved(camera_info_topic(values), base)),
+            Input(SensorRole.TF, in_graph(moving, TF_MESSAGE, 'tf'), needed=False),
+            Input(SensorRole.TF_STATIC, in_graph(static, TF_MESSAGE, 'tf_static'), needed=False),
         ]
         if values['places'] in RANGES:
             others.append(Input(RANGES[values['places']], resolved(places_topic(values), base)))
     detects = values.get('task') == 'detection'
-    return Consumer(
+    return FeedTarget(
         robot=values['robot'] or base.rpartition('/')[2],
         node=f'{base}/{name}',
         sensor=Input(role, in_graph(taken, message_type, topic), message_type),

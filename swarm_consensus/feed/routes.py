@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from os.path import commonprefix
 
 from swarm_consensus.composition.picture_topics import beside
-from swarm_consensus.feed.source import FeedError, Role, Stream
+from swarm_consensus.feed.source import FeedError, SensorRole, SourceTopic
 from swarm_consensus.protocols.values import value
 
 
@@ -20,14 +20,14 @@ class Input:
     :param needed: whether the node requires this input.
     """
 
-    role: Role
+    role: SensorRole
     topic: str
     type: str = ''
     needed: bool = True
 
 
 @value
-class Consumer:
+class FeedTarget:
     """
     An inference_node.
 
@@ -55,13 +55,13 @@ class Consumer:
 class Route:
     """A stream, and the topic and message type with which it is published."""
 
-    stream: Stream
+    stream: SourceTopic
     topic: str
     type: str
 
 
 @value
-class Plan:
+class FeedPlan:
     """
     The streams to play and their destinations.
 
@@ -71,7 +71,7 @@ class Plan:
     """
 
     routes: tuple[Route, ...]
-    consumers: tuple[Consumer, ...]
+    consumers: tuple[FeedTarget, ...]
     warnings: tuple[str, ...]
 
 
@@ -80,7 +80,9 @@ def resolved(topic: str, namespace: str) -> str:
     return topic if topic.startswith('/') else f'{namespace}/{topic}'
 
 
-def parse_choices(words: Sequence[str], streams: Sequence[Stream]) -> list[tuple[Stream, str]]:
+def parse_choices(
+    words: Sequence[str], streams: Sequence[SourceTopic]
+) -> list[tuple[SourceTopic, str]]:
     """
     Parse each `FROM` or `FROM:=TO` into (stream, target); the target may be ''.
 
@@ -97,11 +99,11 @@ def parse_choices(words: Sequence[str], streams: Sequence[Stream]) -> list[tuple
 
 
 def plan(
-    streams: Sequence[Stream],
-    consumers: Sequence[Consumer],
-    choices: Sequence[tuple[Stream, str]] = (),
+    streams: Sequence[SourceTopic],
+    consumers: Sequence[FeedTarget],
+    choices: Sequence[tuple[SourceTopic, str]] = (),
     publisher_of: Callable[[str], str] = lambda topic: '',
-) -> Plan:
+) -> FeedPlan:
     """
     Find a stream for each input.
 
@@ -152,24 +154,24 @@ def plan(
         for stream in preferred
         if stream.name not in played
     ]
-    return Plan(tuple(routes.values()), tuple(fed), tuple(dict.fromkeys(warnings)))
+    return FeedPlan(tuple(routes.values()), tuple(fed), tuple(dict.fromkeys(warnings)))
 
 
 def _candidates(
-    streams: Sequence[Stream],
+    streams: Sequence[SourceTopic],
     wanted: Input,
-    consumer: Consumer,
-    sensor: Stream | None,
-    preferred: Sequence[Stream],
-) -> list[Stream]:
+    consumer: FeedTarget,
+    sensor: SourceTopic | None,
+    preferred: Sequence[SourceTopic],
+) -> list[SourceTopic]:
     """Return the streams that best match an input; `sensor` is the model's stream."""
     found = [stream for stream in streams if stream.role is wanted.role]
-    if wanted.role is Role.CAMERA_INFO and sensor is not None:
+    if wanted.role is SensorRole.CAMERA_INFO and sensor is not None:
         # Another camera's calibration would silently give wrong positions.
         own = beside(sensor.name, 'camera_info')
         found = [stream for stream in found if stream.name == own or stream in preferred]
 
-    def rank(stream: Stream) -> tuple[int, ...]:
+    def rank(stream: SourceTopic) -> tuple[int, ...]:
         name, topic = _raw_name(stream.name), _raw_name(wanted.topic)
         shared = commonprefix([stream.name.split('/'), sensor.name.split('/')]) if sensor else []
         return (
@@ -187,7 +189,7 @@ def _candidates(
     return found
 
 
-def _problem(wanted: Input, found: Sequence[Stream], publisher: str) -> str:
+def _problem(wanted: Input, found: Sequence[SourceTopic], publisher: str) -> str:
     """Return why an input cannot be fed, or '' if it can."""
     if not found:
         return f'the source has no {wanted.role.value} for {wanted.topic}'
@@ -203,5 +205,5 @@ def _raw_name(topic: str) -> str:
     return topic.removesuffix('/compressed').removesuffix('/compressedDepth')
 
 
-def _listed(streams: Sequence[Stream]) -> str:
+def _listed(streams: Sequence[SourceTopic]) -> str:
     return ', '.join(f'{stream.name} ({stream.role.value})' for stream in streams)

@@ -16,7 +16,7 @@ class FeedError(Exception):
     """Feeding cannot start or continue; the message is meant for the user."""
 
 
-class Role(Enum):
+class SensorRole(Enum):
     """The kind of sensor data on a topic."""
 
     IMAGE = 'images'
@@ -31,7 +31,7 @@ class Role(Enum):
 
 
 @value
-class Stream:
+class SourceTopic:
     """
     A topic of a recording, or the images of another source.
 
@@ -40,11 +40,11 @@ class Stream:
 
     name: str
     type: str
-    role: Role
+    role: SensorRole
 
 
 @value
-class Item:
+class SourceMessage:
     """
     One message of a source.
 
@@ -59,17 +59,17 @@ class Item:
     origin_ns: int | None = None
 
 
-class Source(Protocol):
+class FeedSource(Protocol):
     """
     Sensor data that can be played one or more times.
 
     :ivar duration_ns: duration, or None if it is unknown or the source is endless.
     """
 
-    streams: Sequence[Stream]
+    streams: Sequence[SourceTopic]
     duration_ns: int | None
 
-    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+    def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """
         Yield the messages of these streams from the start; the first stream sets the pace.
 

@@ -19,7 +19,14 @@ from numpy.typing import NDArray
 from PIL import Image, ImageOps
 
 from swarm_consensus.feed.messages import image_message
-from swarm_consensus.feed.source import IMAGE, SECOND, FeedError, Item, Role, Stream
+from swarm_consensus.feed.source import (
+    IMAGE,
+    SECOND,
+    FeedError,
+    SensorRole,
+    SourceMessage,
+    SourceTopic,
+)
 
 # Assumed for a stream that has neither timestamps nor a frame rate.
 DEFAULT_FPS = 25
@@ -57,7 +64,7 @@ class VideoFile:
     def __init__(self, path: Path) -> None:
         # FFmpeg treats a relative name with a colon as a URL.
         self._name = str(path.absolute())
-        self.streams: Sequence[Stream] = [Stream(str(path), IMAGE, Role.IMAGE)]
+        self.streams: Sequence[SourceTopic] = [SourceTopic(str(path), IMAGE, SensorRole.IMAGE)]
         self.duration_ns: int | None = None
         with _opened(self._name) as container:
             stream = container.streams.video[0]
@@ -69,7 +76,7 @@ class VideoFile:
             # The duration of the container may be that of a longer audio stream.
             self._exact = bool(stream.duration) or len(container.streams) == 1
 
-    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+    def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
         first_s, end_ns = None, 0
         reformatter = VideoReformatter()
@@ -81,7 +88,9 @@ class VideoFile:
                     time_ns = round((frame.time - first_s) * SECOND)
                 shown_ns = round((frame.duration or 0) * (frame.time_base or 0) * SECOND)
                 end_ns = time_ns + (shown_ns or self._period_ns)
-                yield Item(streams[0], time_ns, image_message(_upright(frame, reformatter)))
+                yield SourceMessage(
+                    streams[0], time_ns, image_message(_upright(frame, reformatter))
+                )
         if self._exact and self.duration_ns and end_ns < self.duration_ns - MISSING_MAX_NS:
             raise FeedError(
                 f'{self._name} is truncated: it ends after {end_ns / SECOND:.1f} s of '
@@ -98,14 +107,14 @@ class Webcam:
 
     def __init__(self, name: str, device: str = 'v4l2') -> None:
         self._name, self._device = name, device
-        self.streams: Sequence[Stream] = [Stream(name, IMAGE, Role.IMAGE)]
+        self.streams: Sequence[SourceTopic] = [SourceTopic(name, IMAGE, SensorRole.IMAGE)]
         self.duration_ns: int | None = None
         self._changed = threading.Condition()
         self._newest: av.VideoFrame | FeedError | None = None
         with _opened(name, device):
             pass  # Report an invalid device before discovering robots.
 
-    def items(self, streams: Sequence[str]) -> Iterator[Item]:
+    def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
         # The driver queues images. A thread drains the queue, so a slow consumer gets no stale
         # ones.
@@ -124,7 +133,9 @@ class Webcam:
                 if isinstance(newest, FeedError):
                     raise newest
                 time_ns = time.monotonic_ns() - start_ns
-                yield Item(streams[0], time_ns, image_message(_upright(newest, reformatter)))
+                yield SourceMessage(
+                    streams[0], time_ns, image_message(_upright(newest, reformatter))
+                )
         finally:
             stop.set()
             thread.join(1.0)

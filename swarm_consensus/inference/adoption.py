@@ -12,7 +12,7 @@ from pathlib import Path
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.initializers import Blueprint
 from swarm_consensus.inference.loading import Network, load
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.trial import HeldOut, Score, load_held_out, objection, score
@@ -22,7 +22,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Attempt:
+class AdoptionAttempt:
     """
     Result of evaluating new parameters.
 
@@ -60,7 +60,7 @@ class Adoption:
         self._score: Score | None = None
         if held_out:
             # Load a second instance, because the active model may be running.
-            original = Model(spec)
+            original = LoadedModel(spec)
             self._held_out = load_held_out(Path(held_out).expanduser().absolute(), original)
             self._score = score(original, self._held_out)
 
@@ -84,7 +84,7 @@ class Adoption:
             raise ParametersError(f'{file} cannot be read: {error}') from error
         return self._blueprint.architecture.flatten(arrays, self._vector)
 
-    def attempt(self, file: str, parameters_hash: str = '') -> Attempt:
+    def attempt(self, file: str, parameters_hash: str = '') -> AdoptionAttempt:
         """
         Evaluate the parameters in a file.
 
@@ -96,17 +96,17 @@ class Adoption:
             found = digest(vector)
             if parameters_hash and found != parameters_hash:
                 reason = f'the parameters have the hash {found}, not {parameters_hash}'
-                return Attempt(None, reason, vector, found)
+                return AdoptionAttempt(None, reason, vector, found)
             model = load(self._spec, self._blueprint.build(vector))
-            if not isinstance(model, Model) or self._held_out is None or self._score is None:
-                return Attempt(model, '', vector, found)
+            if not isinstance(model, LoadedModel) or self._held_out is None or self._score is None:
+                return AdoptionAttempt(model, '', vector, found)
             new = score(model, self._held_out)
         except (ParametersError, ModelError) as error:
-            return Attempt(None, str(error), vector, found)
+            return AdoptionAttempt(None, str(error), vector, found)
         reason = objection(new, self._score, self._margin)
-        return Attempt(None if reason else model, reason, vector, found, new, self._score)
+        return AdoptionAttempt(None if reason else model, reason, vector, found, new, self._score)
 
-    def adopted(self, attempt: Attempt) -> None:
+    def adopted(self, attempt: AdoptionAttempt) -> None:
         """Record that an attempt's model is now active."""
         assert attempt.model is not None and attempt.vector is not None
         self._vector = attempt.vector

@@ -14,14 +14,14 @@ from numpy.typing import NDArray
 
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE, as_logits
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import OutputKind
 
 # A single output may sum to 1 by chance.
 RUNS = 3
 
 
-def dry_run(model: Model) -> str:
+def dry_run(model: LoadedModel) -> str:
     """
     Run a classifier on random input.
 

@@ -15,13 +15,13 @@ from swarm_consensus.inference.hub_files import hub_directory, with_files_beside
 from swarm_consensus.inference.labels import read_label_file
 from swarm_consensus.inference.metadata import Metadata, read_metadata
 from swarm_consensus.inference.shapes import Axis
-from swarm_consensus.inference.spec import Color, Layout, Spec, Task
+from swarm_consensus.inference.spec import Color, Layout, ModelTask, Spec
 
 LABELS = 'labels.txt'
 
 
 def find_metadata(
-    model: Path, properties: Mapping[str, str], task: Task, needs_labels: bool
+    model: Path, properties: Mapping[str, str], task: ModelTask, needs_labels: bool
 ) -> Metadata:
     """
     Return a model's metadata, from the model file or the files next to it.
@@ -57,7 +57,7 @@ def classifier_labels(model: Path) -> tuple[str, ...]:
     except Exception as error:
         raise ModelError(f'{model} is not an ONNX model: {describe_error(error)}') from error
     properties = {entry.key: entry.value for entry in entries}
-    return find_metadata(model, properties, Task.CLASSIFICATION, True).labels
+    return find_metadata(model, properties, ModelTask.CLASSIFICATION, True).labels
 
 
 def with_size(spec: Spec, declared: Sequence[Axis], metadata: Metadata) -> Spec:

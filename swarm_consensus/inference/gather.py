@@ -18,9 +18,9 @@ from swarm_consensus.inference.samplers import (
     Indices,
     Nearest,
     Sampler,
-    Window,
+    WindowSampler,
 )
-from swarm_consensus.inference.spec import Color, Fit, Layout, Resize, Spec, Task
+from swarm_consensus.inference.spec import Color, Fit, Layout, ModelTask, Resize, Spec
 from swarm_consensus.protocols.values import value
 
 # Weights of red, green and blue in the brightness of a pixel (ITU-R BT.601, 2.5.1).
@@ -102,7 +102,7 @@ def _choose(
             top, left, rows, columns = 0, 0, geometry.height, geometry.width
             box = _centre_box(spec, rows, columns, height, width)
         first, strides = top * geometry.row + left * geometry.pixel, (geometry.row, geometry.pixel)
-        views = [Window((rows, columns), first + offset, strides) for offset in channels]
+        views = [WindowSampler((rows, columns), first + offset, strides) for offset in channels]
         return Antialiased(views, box, (width, height), ANTIALIASED[spec.resize], len(shape) == 2)
     y, weight_y = _bilinear(height, rows)
     x, weight_x = _bilinear(width, columns)
@@ -138,7 +138,7 @@ def crop_window(
 
 def _crops_centre(spec: Spec) -> bool:
     """Return whether this is a classifier input with only its library's centre crop."""
-    whole = spec.task is Task.CLASSIFICATION and not spec.crop
+    whole = spec.task is ModelTask.CLASSIFICATION and not spec.crop
     return whole and spec.fit in (Fit.CROP, Fit.STRETCH)
 
 
@@ -215,13 +215,13 @@ def _table(
 
 def _view(
     shape: tuple[int, ...], channels: tuple[int, ...], first: int, row: int, pixel: int
-) -> Window | None:
+) -> WindowSampler | None:
     """Return the planes as a strided view of the pixels, or None if that is impossible."""
     between = channels[1] - channels[0] if len(channels) > 1 else 1
     if len(shape) == 3:
-        return Window(shape, first + channels[0], (between, row, pixel))
+        return WindowSampler(shape, first + channels[0], (between, row, pixel))
     if pixel == len(channels) and between == 1:
-        return Window(shape, first, (row, 1))
+        return WindowSampler(shape, first, (row, 1))
     return None
 
 

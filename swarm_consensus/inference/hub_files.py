@@ -17,7 +17,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import config_labels
 from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.shapes import Sides
-from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, Resize, Task
+from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, ModelTask, Resize
 
 CONFIG, PREPROCESSOR = 'config.json', 'preprocessor_config.json'
 # Exports for the browser keep the model in this subdirectory.
@@ -56,7 +56,7 @@ def hub_directory(model: Path) -> Path:
     return directory
 
 
-def with_files_beside(metadata: Metadata, model: Path, task: Task) -> Metadata:
+def with_files_beside(metadata: Metadata, model: Path, task: ModelTask) -> Metadata:
     """
     Add the settings from the transformers or timm files next to a model.
 
@@ -117,7 +117,7 @@ def _from_timm(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
     )
 
 
-def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: Task) -> Metadata:
+def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: ModelTask) -> Metadata:
     metadata = replace(
         metadata,
         pixels=_pixels(config),
@@ -127,7 +127,7 @@ def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: Task
     size = config.get('size')
     if not config.get('do_resize', True) or size is None:
         return metadata
-    if task is Task.CLASSIFICATION:
+    if task is ModelTask.CLASSIFICATION:
         return _classifier_size(metadata, config)
     if not isinstance(size, dict):
         size = {'shortest_edge': size, 'longest_edge': config.get('max_size')}

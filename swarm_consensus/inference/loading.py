@@ -4,24 +4,24 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Union
 
-from swarm_consensus.inference.model import Model
-from swarm_consensus.inference.spec import Spec, Task
+from swarm_consensus.inference.model import LoadedModel
+from swarm_consensus.inference.spec import ModelTask, Spec
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.detection.detector import Detector
 
-Network = Union[Model, 'Detector']
+Network = Union[LoadedModel, 'Detector']
 
 
 def load(spec: Spec, content: bytes | None = None) -> Network:
     """
     Load a classifier or a detector.
 
-    :param content: as for `Model`.
+    :param content: as for `LoadedModel`.
     :raises ModelError: describes the problem and which parameter to change.
     """
-    if spec.task is Task.CLASSIFICATION:
-        return Model(spec, content)
+    if spec.task is ModelTask.CLASSIFICATION:
+        return LoadedModel(spec, content)
     from swarm_consensus.inference.detection.detector import Detector
 
     return Detector(spec, content)

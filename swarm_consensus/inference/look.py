@@ -8,7 +8,7 @@ from swarm_consensus.inference.compressed import decode
 from swarm_consensus.inference.detection.detector import Thresholds
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 
 # Maximum number of classifier labels to show.
@@ -31,7 +31,7 @@ def look(network: Network, picture: bytes, temperature: float, thresholds: Thres
         return []
     preprocessor.write(decode(picture, network.spec.image_pixels_max))
     labels = network.spec.labels
-    if isinstance(network, Model):
+    if isinstance(network, LoadedModel):
         rule = LikelihoodRule(network.spec.output_kind, prior=network.spec.prior)
         rule.temperature = temperature
         shares = np.exp(rule.apply(network.run()))

@@ -40,7 +40,7 @@ Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
 OUTPUT_TYPES = ('tensor(float)', 'tensor(float16)', 'tensor(double)')
 
 
-class Model:
+class LoadedModel:
     """
     A loaded model with its preprocessor.
 

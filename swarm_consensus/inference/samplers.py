@@ -34,7 +34,7 @@ class Sampler(Protocol):
 
 
 @value
-class Window:
+class WindowSampler:
     """
     Zero-copy view of an image region.
 
@@ -118,7 +118,7 @@ class Antialiased:
 
     def __init__(
         self,
-        channels: Sequence[Window],
+        channels: Sequence[WindowSampler],
         box: tuple[float, float, float, float],
         size: tuple[int, int],
         resample: Image.Resampling,

@@ -25,7 +25,7 @@ from swarm_consensus.inference.providers import (
     with_engine_cache,
 )
 from swarm_consensus.inference.shapes import Axis, show
-from swarm_consensus.inference.spec import Spec, Task
+from swarm_consensus.inference.spec import ModelTask, Spec
 from swarm_consensus.protocols.values import value
 
 try:
@@ -111,7 +111,7 @@ class OpenedModel:
         self.properties: dict[str, str] = self.session.get_modelmeta().custom_metadata_map
         inputs = self.session.get_inputs()
         self.others: dict[str, list[Axis]] = {}
-        if spec.task is Task.DETECTION:
+        if spec.task is ModelTask.DETECTION:
             told = [one for one in inputs if one.name in (SIZE_INPUT, MASK_INPUT)]
             self.others = {one.name: one.shape for one in told}
             inputs = [one for one in inputs if one not in told]

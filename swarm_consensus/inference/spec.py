@@ -21,7 +21,7 @@ from swarm_consensus.protocols.values import value
 AUTO = 'auto'
 
 
-class Task(Enum):
+class ModelTask(Enum):
     """Task of a model."""
 
     CLASSIFICATION = 'classification'
@@ -192,7 +192,7 @@ class Spec:
     threads_inter: int = 1
     spin: bool = False
     warm_up_runs: int = 3
-    task: Task = Task.CLASSIFICATION
+    task: ModelTask = ModelTask.CLASSIFICATION
     detector: DetectorKind = DetectorKind.AUTO
     activation: Activation | None = None
     classes: tuple[str, ...] = ()
@@ -206,7 +206,7 @@ class Spec:
         return bool(self.scale or self.mean or self.std)
 
     def __post_init__(self) -> None:
-        if self.task is Task.CLASSIFICATION:
+        if self.task is ModelTask.CLASSIFICATION:
             _check_labels(self.labels)
             for name in ('classes', 'activation'):
                 if getattr(self, name):
@@ -291,13 +291,13 @@ def spec_from(values: Mapping[str, Any]) -> Spec:
         elif isinstance(value, list):
             value = tuple(value)
         arguments[field.name] = value
-    if values.get('labels_file') and arguments.get('task') is not Task.DETECTION:
+    if values.get('labels_file') and arguments.get('task') is not ModelTask.DETECTION:
         arguments['labels'] = tuple(distinct(arguments['labels']))
     return Spec(**arguments, auto=tuple(left))
 
 
 _ENUMS: dict[str, type[Enum]] = {
-    'task': Task,
+    'task': ModelTask,
     'detector': DetectorKind,
     'activation': Activation,
     'input': InputKind,

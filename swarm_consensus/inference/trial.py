@@ -19,7 +19,7 @@ from swarm_consensus.inference.errors import (
     describe_error,
 )
 from swarm_consensus.inference.likelihood import as_logits, log_softmax
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.values import value
@@ -54,7 +54,7 @@ class Score:
     loss: float
 
 
-def load_held_out(path: Path, model: Model) -> HeldOut:
+def load_held_out(path: Path, model: LoadedModel) -> HeldOut:
     """
     Read a batch.
 
@@ -108,7 +108,7 @@ def _indices(labels: NDArray[Any], names: tuple[str, ...], stated: str) -> NDArr
     return labels.astype(np.int64)
 
 
-def score(model: Model, held_out: HeldOut) -> Score:
+def score(model: LoadedModel, held_out: HeldOut) -> Score:
     """
     Evaluate a model one example at a time; needs exclusive use of its input buffer.
 

@@ -17,7 +17,7 @@ from typing import Generic, TypeVar
 Frame = TypeVar('Frame')
 
 
-class Worker(Generic[Frame]):
+class InferenceWorker(Generic[Frame]):
     """
     Runs `process` on the newest frame of each subject, at most `rate_max` times a second.
 

@@ -13,7 +13,7 @@ from swarm_consensus.live.swarm_observer import SwarmObserver
 from swarm_consensus.nodes.executor import SPIN_PERIOD, make_context, make_executor
 from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 
 class Listener:
@@ -67,7 +67,7 @@ class Listener:
 
     # -- for other threads -------------------------------------------------------------------------
 
-    def look(self) -> Snapshot:
+    def look(self) -> SwarmView:
         """
         Return the current snapshot.
 

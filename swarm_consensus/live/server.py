@@ -32,7 +32,7 @@ from swarm_consensus.live.listener import Listener
 from swarm_consensus.protocols.json_text import json_text
 from swarm_consensus.protocols.values import value
 from swarm_consensus.views.text import NO_ROBOT
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 T = TypeVar('T')
 
@@ -61,7 +61,7 @@ HEADERS = {
 
 
 @value
-class Settings:
+class DashboardSettings:
     """
     Settings of the dashboard.
 
@@ -82,7 +82,7 @@ def plotly_file() -> Path | None:
     return path if path.is_file() else None
 
 
-def document(snapshot: Snapshot) -> bytes:
+def document(snapshot: SwarmView) -> bytes:
     """Serialize a snapshot as JSON; non-finite numbers become null."""
     return msgspec.json.encode(snapshot)
 
@@ -94,14 +94,14 @@ class Dashboard:
     :param listener: a listener whose context has been entered.
     """
 
-    def __init__(self, listener: Listener, access: Access, settings: Settings) -> None:
+    def __init__(self, listener: Listener, access: Access, settings: DashboardSettings) -> None:
         self._listener = listener
         self._access = access
         self._settings = settings
         self._clients = ClientPool()
         # The stop button has its own clients, so other requests cannot delay or break it.
         self._stop_clients = ClientPool()
-        self._last_picture: Snapshot | None = None
+        self._last_picture: SwarmView | None = None
         self._viewers: set[web.WebSocketResponse] = set()
         self._feeding: asyncio.Task[None] | None = None
 
@@ -161,7 +161,7 @@ class Dashboard:
     async def _index(self, _request: web.Request) -> web.StreamResponse:
         return web.FileResponse(PAGE / 'index.html')
 
-    async def _look(self) -> Snapshot:
+    async def _look(self) -> SwarmView:
         # With a hundred robots, this is slow enough to block other requests.
         self._last_picture = await asyncio.to_thread(self._listener.look)
         return self._last_picture
@@ -340,7 +340,7 @@ class Dashboard:
     async def _ask_in_turn(
         self,
         clients: ClientPool,
-        picture: Snapshot,
+        picture: SwarmView,
         question: Callable[[AsyncioSwarmClient], Awaitable[T]],
         answered: Callable[[T], bool] = lambda _: True,
     ) -> T:

@@ -38,7 +38,7 @@ from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.holds import hold_alarms
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
-from swarm_consensus.views.values import MissionLine, ObjectLine, Snapshot, TaskLine, Work
+from swarm_consensus.views.values import MissionLine, ObjectLine, SwarmView, TaskLine, WorkView
 
 LOOK_AROUND_S = 0.5
 ASK_S = 1.0
@@ -136,7 +136,7 @@ class SwarmObserver:
         self._subscriptions: list[Any] = []
         self._asked: SwarmClient | None = None
         self._waiting = 0
-        self._work = Work()
+        self._work = WorkView()
         self._problems = {'tasks': '', 'missions': ''}
         # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], Sighted] = {}
@@ -164,7 +164,7 @@ class SwarmObserver:
 
     # -- thread-safe methods -----------------------------------------------------------------------
 
-    def look(self) -> Snapshot:
+    def look(self) -> SwarmView:
         """Return the current snapshot."""
         with self._lock:
             others = self._running().keys() - {self._swarm}
@@ -253,7 +253,7 @@ class SwarmObserver:
                 return
             self._swarm = max(sorted(running), key=running.__getitem__)
             self._picture.clear()
-            self._work = Work()
+            self._work = WorkView()
 
     def _subscribe(self, station: _Station, topic: str, kind: Any) -> None:
         receive: Callable[[Any], None] = {

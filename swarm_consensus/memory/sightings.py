@@ -37,7 +37,7 @@ Vector = tuple[float, float, float]
 
 
 @value
-class Sighting:
+class ObjectSighting:
     """
     Current state of an object on the map.
 
@@ -71,7 +71,7 @@ class _Known:
     in_sight: bool = True
 
 
-class Sightings:
+class ObjectSightings:
     """Detects changes in the object map for one robot."""
 
     def __init__(self, robot: str) -> None:
@@ -80,10 +80,10 @@ class Sightings:
 
     def take(
         self,
-        objects: Sequence[Sighting],
+        objects: Sequence[ObjectSighting],
         clock_ns: int,
         now_ns: int,
-        picture: Callable[[Sighting], bytes] | None = None,
+        picture: Callable[[ObjectSighting], bytes] | None = None,
     ) -> list[Memory]:
         """
         Return the new memories to store.
@@ -109,10 +109,10 @@ class Sightings:
 
     def _see(
         self,
-        seen: Sighting,
+        seen: ObjectSighting,
         relations: list[Relation],
         time_ns: int,
-        picture: Callable[[Sighting], bytes] | None,
+        picture: Callable[[ObjectSighting], bytes] | None,
     ) -> list[Memory]:
         """Process a new sighting of an object."""
         known = self._known.get(seen.id)
@@ -137,7 +137,9 @@ class Sightings:
         self._known[seen.id] = _Known(seen.seen_ns, memory, memory)
         return [memory]
 
-    def _review(self, known: _Known, seen: Sighting, clock_ns: int, now_ns: int) -> list[Memory]:
+    def _review(
+        self, known: _Known, seen: ObjectSighting, clock_ns: int, now_ns: int
+    ) -> list[Memory]:
         """Process updates to an object that was not seen again."""
         last = replace(known.last, text=_text(seen), confidence=seen.confidence)
         if known.kept.gone:
@@ -167,7 +169,7 @@ class Sightings:
         return [*found, known.kept]
 
 
-def _text(seen: Sighting) -> str:
+def _text(seen: ObjectSighting) -> str:
     return f'{seen.label[:NAME_MAX].replace("_", " ") or "something"}, {seen.id}'
 
 
@@ -180,7 +182,7 @@ def _differs(memory: Memory, kept: Memory) -> bool:
     )
 
 
-def relations_of(thing: Sighting, objects: Sequence[Sighting]) -> list[Relation]:
+def relations_of(thing: ObjectSighting, objects: Sequence[ObjectSighting]) -> list[Relation]:
     """Return an object's `on`, `in` and `carried_by` relations, from bounding boxes."""
     found = []
     x, y, z = thing.position

@@ -17,7 +17,7 @@ from swarm_consensus.memory.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.memory.index import WORDS_WEIGHT, Index
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.stems import stems_of, word_stems
-from swarm_consensus.protocols.recall import Claim, Found, Memory, Query, Relation
+from swarm_consensus.protocols.recall import ClaimedScore, Found, Memory, Query, Relation
 from swarm_consensus.protocols.recall.messages import SCORE
 from swarm_consensus.protocols.recall.words import LEGACY, UNICODE, Analyzer
 
@@ -308,7 +308,7 @@ class MemoryStore:
         return numbers
 
     def overstated(
-        self, text: str, claims: Sequence[Claim], analyzer: Analyzer = UNICODE
+        self, text: str, claims: Sequence[ClaimedScore], analyzer: Analyzer = UNICODE
     ) -> tuple[str, ...]:
         """Return the robots whose claimed score clearly exceeds the score of their text."""
         texts = [each.text for each in claims]

@@ -16,11 +16,11 @@ from typing import Any, NoReturn
 
 from swarm_consensus.missions.errors import Cancelled, Continued, HistoryFullError, TimedOutError
 from swarm_consensus.missions.handles import ANY_STEP, ActivityHandle, ChildHandle, TimerHandle
-from swarm_consensus.missions.loop import Future, Task
+from swarm_consensus.missions.loop import Future, MissionTask
 from swarm_consensus.missions.payload import pack
 from swarm_consensus.missions.places import caller
 from swarm_consensus.missions.robots import RobotBlock, RobotHandle, place
-from swarm_consensus.missions.run import Run
+from swarm_consensus.missions.run import MissionExecution
 from swarm_consensus.missions.step_checks import check_step, checked_name, milliseconds
 from swarm_consensus.protocols.allocation import Task as Search
 from swarm_consensus.protocols.missions.activity_policy import (
@@ -51,7 +51,7 @@ _ROBOT_RETRY = Retry(ATTEMPTS_MAX, 0, FACTOR_PERCENT_MIN, 0, (OFF_DUTY,))
 class Mission:
     """The interface through which mission code accesses its mission."""
 
-    def __init__(self, engine: Run) -> None:
+    def __init__(self, engine: MissionExecution) -> None:
         self._engine = engine
 
     # -- mission state -----------------------------------------------------------------------------
@@ -271,7 +271,7 @@ class Mission:
 
     # -- concurrency -------------------------------------------------------------------------------
 
-    def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> Task[Any]:
+    def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> MissionTask[Any]:
         """Run a coroutine concurrently; await the returned task for its result."""
         try:
             self._engine.may_ask()

@@ -13,7 +13,7 @@ from typing import Any
 from swarm_consensus.missions.engine import Engine
 from swarm_consensus.missions.errors import Cancelled, Continued, Halted, MissionError
 from swarm_consensus.missions.handles import ActivityHandle, ChildHandle
-from swarm_consensus.missions.loop import Future, Task
+from swarm_consensus.missions.loop import Future, MissionTask
 from swarm_consensus.missions.payload import pack, unpack
 from swarm_consensus.missions.places import Place, begin_of, place_text, raised_at
 from swarm_consensus.missions.texts import short
@@ -44,17 +44,17 @@ class Course:
         self.ending = False
         self.continued: Continued | None = None
         self.closed = False
-        self.root: Task[None] | None = None
+        self.root: MissionTask[None] | None = None
         self._engine = engine
         self._compensations: list[tuple[Callable[[], object], Place]] = []
-        self._unseen: list[Task[Any]] = []
+        self._unseen: list[MissionTask[Any]] = []
         self._failure: BaseException | None = None
 
     def begin(self, mission: object, data: bytes) -> None:
         """Start the mission's code with `mission` and the input."""
         self.root = self._engine.loop.spawn(self._main(mission, data))
 
-    def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> Task[Any]:
+    def spawn(self, coroutine: Coroutine[Any, Any, Any]) -> MissionTask[Any]:
         """Start a task; if its error is never retrieved, the mission fails with it."""
         task = self._engine.loop.spawn(coroutine)
 
@@ -125,7 +125,7 @@ class Course:
             return MissionFailed(number, 'TooManySignals', message)
         return MissionContinued(number, error.input, kept)
 
-    async def _end_the_rest(self, root: Task[None]) -> None:
+    async def _end_the_rest(self, root: MissionTask[None]) -> None:
         """Cancel all running tasks and steps, and wait until they have ended."""
         engine = self._engine
         while True:

@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.missions.errors import Cancelled, Halted, NonDeterminismError
-from swarm_consensus.missions.loop import Future, Loop
+from swarm_consensus.missions.loop import Future, MissionLoop
 from swarm_consensus.missions.payload import pack
 from swarm_consensus.missions.places import Place, caller, place_text
 from swarm_consensus.missions.texts import short
@@ -47,7 +47,7 @@ class Engine:
     ) -> None:
         self.function = function
         self.mission_id = mission_id
-        self.loop = Loop()
+        self.loop = MissionLoop()
         self.now_ms = 0
         self.run_number = 0
         self.position = 0

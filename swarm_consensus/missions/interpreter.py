@@ -23,7 +23,7 @@ from swarm_consensus.missions.loop import RunawayError
 from swarm_consensus.missions.payload import pack, unpack
 from swarm_consensus.missions.places import begin_of, place_text, waits_at
 from swarm_consensus.missions.robots import RobotHandle
-from swarm_consensus.missions.run import Run
+from swarm_consensus.missions.run import MissionExecution
 from swarm_consensus.missions.texts import describe
 from swarm_consensus.protocols.missions.events import (
     CLOSING_TYPES,
@@ -53,7 +53,7 @@ MissionFunction = Callable[[Mission, Any], Coroutine[Any, Any, object]]
 _UNHEARD = frozenset({WorkerChanged, ActivityStarted})
 
 
-class Interpreter(Run):
+class Interpreter(MissionExecution):
     """
     One run of a mission, replayed from its history.
 

@@ -108,7 +108,7 @@ class Future(Generic[ValueT]):
         return self.result()
 
 
-class Task(Future[ValueT]):
+class MissionTask(Future[ValueT]):
     """
     A running coroutine.
 
@@ -118,7 +118,9 @@ class Task(Future[ValueT]):
 
     __slots__ = ('_loop', '_ready', 'cancelled', 'coroutine', 'shield', 'waits_for')
 
-    def __init__(self, loop: Loop, coroutine: Coroutine[Any, Any, ValueT], shield: int) -> None:
+    def __init__(
+        self, loop: MissionLoop, coroutine: Coroutine[Any, Any, ValueT], shield: int
+    ) -> None:
         super().__init__()
         self._loop = loop
         self._ready = False
@@ -179,7 +181,7 @@ class Task(Future[ValueT]):
         given.when_done(self.wake)
 
 
-class Loop:
+class MissionLoop:
     """
     All tasks of a mission.
 
@@ -189,15 +191,15 @@ class Loop:
     """
 
     def __init__(self) -> None:
-        self.ready: deque[Task[Any]] = deque()
-        self.current: Task[Any] | None = None
-        self.tasks: dict[int, Task[Any]] = {}
+        self.ready: deque[MissionTask[Any]] = deque()
+        self.current: MissionTask[Any] | None = None
+        self.tasks: dict[int, MissionTask[Any]] = {}
         self._begun = 0
 
-    def spawn(self, coroutine: Coroutine[Any, Any, ValueT]) -> Task[ValueT]:
+    def spawn(self, coroutine: Coroutine[Any, Any, ValueT]) -> MissionTask[ValueT]:
         """Start a task, which inherits the shield of its parent."""
         current = self.current
-        task = Task(self, coroutine, current.shield if current is not None else 0)
+        task = MissionTask(self, coroutine, current.shield if current is not None else 0)
         task.cancelled = current is not None and current.cancelled
         self._begun += 1
         number = self._begun

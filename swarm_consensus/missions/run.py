@@ -10,7 +10,7 @@ from swarm_consensus.missions.engine import Engine
 from swarm_consensus.missions.signals import Signals
 
 
-class Run(Engine):
+class MissionExecution(Engine):
     """The engine with its lifecycle and signals; see `Engine` for the parameters."""
 
     def __init__(

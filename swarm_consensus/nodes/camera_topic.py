@@ -8,7 +8,7 @@ from rclpy.serialization import deserialize_message
 from sensor_msgs.msg import CameraInfo
 
 from swarm_consensus.nodes.same_fields import from_message
-from swarm_consensus.perception.camera import Calibration, Camera
+from swarm_consensus.perception.camera import Camera, CameraCalibration
 from swarm_consensus.perception.errors import PerceptionError, Problems
 
 # Size of the encapsulation and stamp. The message comes with every image, but the rest rarely
@@ -16,11 +16,11 @@ from swarm_consensus.perception.errors import PerceptionError, Problems
 STAMP_END = 12
 
 
-def calibration_from_message(message: CameraInfo) -> Calibration:
+def calibration_from_message(message: CameraInfo) -> CameraCalibration:
     """Convert a CameraInfo message to a calibration."""
     roi = message.roi
     region = (roi.x_offset, roi.y_offset, roi.width, roi.height)
-    return from_message(Calibration, message, roi=region)
+    return from_message(CameraCalibration, message, roi=region)
 
 
 def camera_taker(

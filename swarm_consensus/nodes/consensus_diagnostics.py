@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
 
-from swarm_consensus.protocols.gossip.swim.messages import State
+from swarm_consensus.protocols.gossip.swim.messages import MemberState
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.events import PeerLink, RadioStatus, RobotStatus
 
@@ -67,7 +67,7 @@ def _short_budget(status: RobotStatus) -> str:
     return f'{"bytes_per_second or " if status.bytes_per_second else ""}radio_bytes_per_second'
 
 
-def _in_state(status: RobotStatus, state: State) -> str:
+def _in_state(status: RobotStatus, state: MemberState) -> str:
     return ' '.join(peer.robot for peer in status.peers if peer.state is state)
 
 
@@ -131,9 +131,9 @@ def diagnosis(status: RobotStatus, node: str, conflict: str = '') -> DiagnosticS
         'voters': ' '.join(status.voters),
         'learners': ' '.join(status.learners),
         'alive': ' '.join(status.alive),
-        'suspects': _in_state(status, State.SUSPECT),
-        'dead': _in_state(status, State.DEAD),
-        'left': _in_state(status, State.LEFT),
+        'suspects': _in_state(status, MemberState.SUSPECT),
+        'dead': _in_state(status, MemberState.DEAD),
+        'left': _in_state(status, MemberState.LEFT),
         'guests': ' '.join(
             peer.robot
             for peer in status.peers

@@ -48,12 +48,12 @@ from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage import (
     OnDamage,
-    Place,
     SqlitePlace,
     Storage,
     StorageDamaged,
     StorageError,
     StorageForeign,
+    StorageLocation,
     StorageVersionError,
     open_recovering,
 )
@@ -270,7 +270,7 @@ class ConsensusNode(ManagedNode):
         runtime = self._runtime
         return 1 if runtime is None else runtime.format_in_force
 
-    def storage_place(self, folder: Path) -> Place:
+    def storage_place(self, folder: Path) -> StorageLocation:
         """Return the location of this robot's log; called in the runtime thread."""
         assert self._config is not None
         return SqlitePlace(folder, self._config.swarm, self._config.robot)

@@ -23,7 +23,7 @@ from swarm_consensus.msg import PeerStatus as PeerStatusMessage
 from swarm_consensus.msg import RadioStatus as RadioStatusMessage
 from swarm_consensus.msg import SwarmStatus as SwarmStatusMessage
 from swarm_consensus.nodes.same_fields import from_message, to_message
-from swarm_consensus.protocols.gossip.swim.messages import State
+from swarm_consensus.protocols.gossip.swim.messages import MemberState
 from swarm_consensus.protocols.raft import Role
 from swarm_consensus.runtime.events import (
     FlowNotification,
@@ -189,7 +189,7 @@ def status_from_message(message: SwarmStatusMessage) -> RobotStatus:
             Peer,
             peer,
             silence_ns=round(peer.silence * 1e9) if 0 <= peer.silence < math.inf else -1,
-            state=State(peer.state) if peer.state else None,
+            state=MemberState(peer.state) if peer.state else None,
         )
         for peer in message.peers
     )

@@ -15,7 +15,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Report:
+class InferenceReport:
     """
     The state of an inference_node at one moment.
 
@@ -62,7 +62,7 @@ class Diagnostics:
         self._robot = robot
         self._before = Counters()
 
-    def status(self, report: Report) -> DiagnosticStatus:
+    def status(self, report: InferenceReport) -> DiagnosticStatus:
         """Return the status level and message; `numbers` returns its values."""
         now = report.counters
         new = {
@@ -76,12 +76,12 @@ class Diagnostics:
         )
 
 
-def numbers(report: Report) -> list[KeyValue]:
+def numbers(report: InferenceReport) -> list[KeyValue]:
     """Return the values of a status."""
     return [KeyValue(key=key, value=value) for key, value in _values(report).items()]
 
 
-def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
+def judge(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
     """
     Return the most important level and its message.
 
@@ -113,7 +113,7 @@ def judge(report: Report, new: dict[str, int]) -> tuple[bytes, str]:
     return DiagnosticStatus.OK, f'{new["published"]} {report.unit}'
 
 
-def _values(report: Report) -> dict[str, str]:
+def _values(report: InferenceReport) -> dict[str, str]:
     values = {field.name: str(getattr(report.counters, field.name)) for field in fields(Counters)}
     for name in ('latency', 'preprocess', 'run'):
         quantiles = getattr(report, name).quantiles()

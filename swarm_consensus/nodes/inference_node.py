@@ -22,7 +22,7 @@ from rclpy.task import Future
 
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.parameter import Value
-from swarm_consensus.inference.adoption import Attempt
+from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
     InvalidOutputError,
@@ -33,16 +33,16 @@ from swarm_consensus.inference.errors import (
 )
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.statistics import Counters, Window
-from swarm_consensus.inference.worker import Worker
+from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.nodes.belief_rate import BeliefRate
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.host_addresses import AddressWatch
-from swarm_consensus.nodes.inference_diagnostics import Diagnostics, Report, numbers
+from swarm_consensus.nodes.inference_diagnostics import Diagnostics, InferenceReport, numbers
 from swarm_consensus.nodes.inference_output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.nodes.inference_status import BLIND, inference_status
 from swarm_consensus.nodes.inference_validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.model_adoption import ModelAdoption, Request
+from swarm_consensus.nodes.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.nodes.model_following import ModelFollowing, accuracy
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.parking import YieldingFuture
@@ -73,7 +73,7 @@ class InferenceNode(ManagedNode):
         self._adoption: ModelAdoption | None = None
         self._service: Any = None
         self._following: ModelFollowing | None = None
-        self._worker: Worker[Arrival] | None = None
+        self._worker: InferenceWorker[Arrival] | None = None
         self._subscription: SensorSubscription | None = None
         self._rate: BeliefRate | None = None
         self._output: InferenceOutput | None = None
@@ -118,7 +118,7 @@ class InferenceNode(ManagedNode):
         # Level of the last diagnostic status; text and time of the last warning.
         self._level = DiagnosticStatus.OK
         self._complained, self._complained_at = '', 0.0
-        self._worker = Worker(
+        self._worker = InferenceWorker(
             self.process, self._worker_failed, slots=values['subjects_max'] if self._by_frame else 1
         )
         self._adoption = ModelAdoption(
@@ -309,7 +309,7 @@ class InferenceNode(ManagedNode):
             self._following.try_again()
         self._counters.superseded = self._worker.superseded
         values: Mapping[str, Any] = self._settings.values
-        report = Report(
+        report = InferenceReport(
             info=self._loaded.model.info,
             counters=self._counters,
             adoption=self._adoption.counters,
@@ -349,15 +349,15 @@ class InferenceNode(ManagedNode):
     async def _on_adopt(
         self, request: AdoptModel.Request, response: AdoptModel.Response
     ) -> AdoptModel.Response:
-        future: Future[Attempt] = YieldingFuture()
+        future: Future[AdoptionAttempt] = YieldingFuture()
         assert self._adoption is not None and self._loaded is not None
-        wanted = Request(
+        wanted = AdoptionRequest(
             request.file, request.parameters_hash, request.trial_only, future.set_result
         )
         if self._adoption.put(wanted):
             attempt = await future
         else:
-            attempt = Attempt(None, 'too many trials wait at this node; try again later')
+            attempt = AdoptionAttempt(None, 'too many trials wait at this node; try again later')
         response.accepted = attempt.model is not None
         response.reason = attempt.reason
         response.parameters_hash = attempt.parameters_hash

@@ -22,7 +22,7 @@ _MISSIONS = {
 }
 
 
-class Decisions:
+class DecisionMemories:
     """Converts decisions to memories; fused decisions only when they change."""
 
     def __init__(self) -> None:
@@ -69,7 +69,11 @@ def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
 
 def makers() -> Mapping[str, Callable[[Any, int], Memory | None]]:
     """Return the message-to-memory converters, keyed by topic."""
-    return {'decision': Decisions(), 'task_events': ended_task, 'mission_events': ended_mission}
+    return {
+        'decision': DecisionMemories(),
+        'task_events': ended_task,
+        'mission_events': ended_mission,
+    }
 
 
 def _words(name: str) -> str:

@@ -9,7 +9,12 @@ from swarm_consensus.missions.texts import describe
 from swarm_consensus.msg import MissionEvent, MissionState
 from swarm_consensus.nodes.same_fields import to_message
 from swarm_consensus.protocols.missions.events import Recorded
-from swarm_consensus.protocols.missions.operations import Begin, Cancel, Forget, Signal
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    Signal,
+)
 from swarm_consensus.runtime.mission_events import (
     MissionResponse,
     MissionsResponse,
@@ -41,13 +46,13 @@ def operation_from_request(request: ChangeMission.Request) -> UserOperation:
     :raises ValueError: the operation is unknown or the payload is not valid JSON.
     """
     if request.operation == request.BEGIN:
-        return Begin(request.mission, request.name, payload(request.payload, 'the input'))
+        return BeginMission(request.mission, request.name, payload(request.payload, 'the input'))
     if request.operation == request.SIGNAL:
         return Signal(request.mission, request.name, payload(request.payload, 'the payload'))
     if request.operation == request.CANCEL:
-        return Cancel(request.mission, request.payload)
+        return CancelMission(request.mission, request.payload)
     if request.operation == request.FORGET:
-        return Forget(request.mission)
+        return ForgetMission(request.mission)
     raise ValueError(f'operation {request.operation} is none: BEGIN, SIGNAL, CANCEL or FORGET')
 
 

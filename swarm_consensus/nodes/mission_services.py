@@ -32,7 +32,7 @@ from swarm_consensus.nodes.recording import code_of
 from swarm_consensus.nodes.request_qos import REQUESTS
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
 from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import Begin, Cancel
+from swarm_consensus.protocols.missions.operations import BeginMission, CancelMission
 from swarm_consensus.protocols.missions.operations import MissionResultStatus as ResultStatus
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.mission_events import (
@@ -270,7 +270,7 @@ class MissionServices(NodePart):
 
     async def _cancel(self, goal: ServerGoalHandle) -> None:
         mission = goal.request.mission
-        operation = Cancel(mission, 'the goal of its run_mission was cancelled')
+        operation = CancelMission(mission, 'the goal of its run_mission was cancelled')
         while goal.is_active:
             answer: MissionResponse | None = await self._ask(
                 lambda key: MissionRequest(key, operation, '', duration_ns(CANCEL_S))
@@ -301,7 +301,7 @@ class MissionServices(NodePart):
         except ValueError as error:
             return _not_begun(goal, Status.REFUSED, str(error))
         if not await self._is_running(request.mission):
-            begin = Begin(request.mission, request.name, data)
+            begin = BeginMission(request.mission, request.name, data)
             answer = await self._ask(
                 lambda key: MissionRequest(key, begin, '', duration_ns(request.timeout))
             ) or MissionResponse(0, Status.REFUSED, INACTIVE)

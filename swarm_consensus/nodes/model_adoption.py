@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from queue import Empty, Full, Queue
 import threading
 
-from swarm_consensus.inference.adoption import Adoption, Attempt
+from swarm_consensus.inference.adoption import Adoption, AdoptionAttempt
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.spec import Spec
@@ -23,7 +23,7 @@ WAITING_MAX = 4
 
 
 @value
-class Request:
+class AdoptionRequest:
     """
     Request to test model parameters.
 
@@ -36,7 +36,7 @@ class Request:
     file: str
     parameters_hash: str
     trial_only: bool
-    done: Callable[[Attempt], None]
+    done: Callable[[AdoptionAttempt], None]
 
 
 @dataclass(slots=True)
@@ -82,11 +82,11 @@ class ModelAdoption:
         self._swap = swap
         self._failed = failed
         self.counters = AdoptionCounters()
-        self._requests: Queue[Request | None] = Queue(WAITING_MAX)
+        self._requests: Queue[AdoptionRequest | None] = Queue(WAITING_MAX)
         self._thread: threading.Thread | None = None
         self._stopping = False
 
-    def put(self, request: Request) -> bool:
+    def put(self, request: AdoptionRequest) -> bool:
         """Queue a request; return False if the queue is full."""
         if self._stopping:
             return False
@@ -107,7 +107,7 @@ class ModelAdoption:
             except Empty:
                 break
             if request is not None:
-                request.done(Attempt(None, 'the node was cleaned up'))
+                request.done(AdoptionAttempt(None, 'the node was cleaned up'))
         if self._thread is not None:
             self._requests.put(None)
             self._thread.join()
@@ -120,7 +120,7 @@ class ModelAdoption:
                 try:
                     adoption = Adoption(self._spec, self._held_out, self._margin)
                 except ModelError as error:
-                    self._end(request, Attempt(None, str(error)))
+                    self._end(request, AdoptionAttempt(None, str(error)))
                     continue
             attempt = adoption.attempt(request.file, request.parameters_hash)
             if attempt.model is not None and not request.trial_only:
@@ -132,7 +132,7 @@ class ModelAdoption:
                 self.counters.accuracy = None if score is None else score.accuracy
             self._end(request, attempt)
 
-    def _end(self, request: Request, attempt: Attempt) -> None:
+    def _end(self, request: AdoptionRequest, attempt: AdoptionAttempt) -> None:
         if attempt.reason:
             self.counters.refused += 1
             self.counters.last_reason = attempt.reason

@@ -13,11 +13,11 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
-from swarm_consensus.inference.adoption import Attempt
+from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.trial import Score
 from swarm_consensus.msg import ModelTrial, ModelVersion
 from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.nodes.model_adoption import ModelAdoption, Request
+from swarm_consensus.nodes.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.nodes.ordered_tasks import OrderedTasks
 
 TRIAL_DEPTH = 10
@@ -104,11 +104,11 @@ class ModelFollowing:
             return
         executor = self._node.executor
 
-        def done(attempt: Attempt) -> None:
+        def done(attempt: AdoptionAttempt) -> None:
             if executor is not None:
                 self._tasks.create(executor, self._tell, version, attempt)
 
-        request = Request(version.file, version.parameters_hash, version.candidate, done)
+        request = AdoptionRequest(version.file, version.parameters_hash, version.candidate, done)
         taken = self._adoption.put(request)
         if version.candidate:
             # A candidate that was not queued will be resent.
@@ -119,7 +119,7 @@ class ModelFollowing:
         else:
             self._waiting = version
 
-    def _tell(self, version: ModelVersion, attempt: Attempt) -> None:
+    def _tell(self, version: ModelVersion, attempt: AdoptionAttempt) -> None:
         if not self._subscriptions:
             return
         if attempt.reason:

@@ -16,7 +16,7 @@ from swarm_consensus.decision.types import Decision, Level, Status
 from swarm_consensus.nodes.object_messages import object_name
 from swarm_consensus.perception.labels import SCORE_MAX
 from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.tracker import Tracks
 from swarm_consensus.runtime.subject_events import BeliefSeen
 
@@ -86,7 +86,7 @@ class ObjectLabels:
             and not self._policy.revise
         )
 
-    def open(self, objects: Objects | None) -> list[str]:
+    def open(self, objects: LikelyObjects | None) -> list[str]:
         """Return the subjects of objects whose label may still change."""
         if objects is None:
             return []

@@ -20,12 +20,16 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.nodes.node_part import PartContext
 from swarm_consensus.nodes.object_topics import ObjectTopics
-from swarm_consensus.nodes.perception_messages import Step
+from swarm_consensus.nodes.perception_messages import StampedTransform
 from swarm_consensus.nodes.transform_topics import DEPTH
 from swarm_consensus.perception.detections import Detections
 from swarm_consensus.perception.errors import PerceptionError
-from swarm_consensus.perception.landmark_frames import Memory
-from swarm_consensus.perception.landmark_localization import Localization, Located, OdometryLook
+from swarm_consensus.perception.landmark_frames import SavedLandmarks
+from swarm_consensus.perception.landmark_localization import (
+    LandmarkLocalization,
+    LocalizationResult,
+    OdometryLook,
+)
 from swarm_consensus.perception.landmark_slam import SlamSettings
 from swarm_consensus.perception.object_map.alignment import Alignment, AlignmentSettings
 from swarm_consensus.perception.object_map.frames import FrameName, Told
@@ -67,10 +71,10 @@ class LocalizedObjectTopics(ObjectTopics):
         self._forget()
 
     def _forget(self) -> None:
-        self._localization: Localization | None = None
+        self._localization: LandmarkLocalization | None = None
         self._looks: deque[OdometryLook] = deque(maxlen=LOOKS_MAX)
-        self._job: Future[Located | None] | None = None
-        self._located: Located | None = None
+        self._job: Future[LocalizationResult | None] | None = None
+        self._located: LocalizationResult | None = None
         self._seen: FrameTracks | None = None
         self._aligned_s = self._broadcast_s = -math.inf
         self._is_aligned = False
@@ -90,8 +94,10 @@ class LocalizedObjectTopics(ObjectTopics):
             self._worker = None
 
     def _new_map(self, remembered: tuple[Remembered, ...], frame: FrameName) -> ObjectMap:
-        memory = Memory(frame, remembered) if remembered else None
-        self._localization = Localization(self._robot, self._slam, AlignmentSettings(), memory)
+        memory = SavedLandmarks(frame, remembered) if remembered else None
+        self._localization = LandmarkLocalization(
+            self._robot, self._slam, AlignmentSettings(), memory
+        )
         found = super()._new_map(remembered, frame)
         found.place(1, None)
         return found
@@ -138,7 +144,9 @@ class LocalizedObjectTopics(ObjectTopics):
                 told, self._aligned_s = self._map.told(), now_s
             self._job = self._worker.submit(self._find, looks, told)
 
-    def _find(self, looks: tuple[OdometryLook, ...], told: Told | None) -> Located | None:
+    def _find(
+        self, looks: tuple[OdometryLook, ...], told: Told | None
+    ) -> LocalizationResult | None:
         """Estimate the robot's pose; runs in the worker thread."""
         assert self._localization is not None
         for look in looks:
@@ -147,7 +155,7 @@ class LocalizedObjectTopics(ObjectTopics):
             self._localization.align(told)
         return self._localization.located()
 
-    def _take(self, located: Located | None) -> None:
+    def _take(self, located: LocalizationResult | None) -> None:
         if located is None:
             return
         self._located = located
@@ -198,7 +206,7 @@ class LocalizedObjectTopics(ObjectTopics):
             found['transform'] = self._said_of_others
         return found
 
-    def _publish_pose(self, located: Located) -> None:
+    def _publish_pose(self, located: LocalizationResult) -> None:
         known = located.pose_in_map
         if known is None or not self._poses.get_subscription_count():
             return
@@ -249,7 +257,7 @@ class LocalizedObjectTopics(ObjectTopics):
         self._said_of_others = text
         return True
 
-    def _is_own(self, step: Step) -> bool:
+    def _is_own(self, step: StampedTransform) -> bool:
         return step.stamp_ns in self._own_stamps and step.child.lstrip('/') == self._tracking.frame
 
 

@@ -10,7 +10,7 @@ from swarm_consensus.decision.types import Decision, Level, Status
 from swarm_consensus.nodes.cdr import CdrWriter
 from swarm_consensus.nodes.perception_messages import LABEL_MIN, Things, things_to_serialized
 from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 
 # Default confidence that a subject requires of its best label.
 CONFIDENCE = 0.8
@@ -28,7 +28,7 @@ def undecided(identity: Identity) -> Decision | None:
     return None
 
 
-def label_scores(objects: Objects, decided: Decided) -> list[dict[str, float]]:
+def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, float]]:
     """Return each object's label scores, highest first, weighted by its existence."""
     scores = []
     for identity, row, existence in zip(
@@ -46,7 +46,9 @@ def label_scores(objects: Objects, decided: Decided) -> list[dict[str, float]]:
     return scores
 
 
-def detections_to_serialized(objects: Objects, frame: str, decided: Decided = undecided) -> bytes:
+def detections_to_serialized(
+    objects: LikelyObjects, frame: str, decided: Decided = undecided
+) -> bytes:
     """Return the Detection3DArray."""
     return things_to_serialized(
         Things(
@@ -62,7 +64,7 @@ def detections_to_serialized(objects: Objects, frame: str, decided: Decided = un
 
 
 def map_to_serialized(
-    objects: Objects | None, frame: str, stamp_ns: int, decided: Decided = undecided
+    objects: LikelyObjects | None, frame: str, stamp_ns: int, decided: Decided = undecided
 ) -> bytes:
     """
     Return the ObjectMap.

@@ -8,21 +8,21 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from swarm_consensus.perception.object_map.pages import Page, is_wide
+from swarm_consensus.perception.object_map.pages import MapPage, is_wide
 from swarm_consensus.runtime.object_events import PAGE_KIND, WIDE_PAGE_KIND
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
 
-_NARROW: Codec[Page] = Codec({PAGE_KIND: Page})
-_WIDE: Codec[Page] = Codec({WIDE_PAGE_KIND: Page})
+_NARROW: Codec[MapPage] = Codec({PAGE_KIND: MapPage})
+_WIDE: Codec[MapPage] = Codec({WIDE_PAGE_KIND: MapPage})
 
 
-def encode_page(page: Page) -> bytes:
+def encode_page(page: MapPage) -> bytes:
     """Encode a page as an item body."""
     return (_WIDE if is_wide(page) else _NARROW).encode(page)
 
 
-def decode_page(body: bytes) -> Page:
+def decode_page(body: bytes) -> MapPage:
     """
     Decode a page from an item body.
 

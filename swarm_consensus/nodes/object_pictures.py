@@ -12,7 +12,7 @@ from std_msgs.msg import Header
 
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.thumbnails import image_of, thumbnail
-from swarm_consensus.memory.sightings import Sighting
+from swarm_consensus.memory.sightings import ObjectSighting
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.nodes.picture_messages import pixels_from_serialized
 from swarm_consensus.perception.camera import Camera
@@ -56,7 +56,7 @@ class ObjectPictures:
             frame = header.frame_id.lstrip('/')
             self._pictures.append((stamp_to_ns(header.stamp), frame, kind, data))
 
-    def crop(self, map_frame: str, seen: Sighting) -> bytes:
+    def crop(self, map_frame: str, seen: ObjectSighting) -> bytes:
         """Return a JPEG of an object, or b'' if no image shows it."""
         try:
             return self._crop(map_frame, seen)
@@ -64,7 +64,7 @@ class ObjectPictures:
             self._problems.add(PerceptionError('no_picture', f'memory_camera: {error}'))
             return b''
 
-    def _crop(self, map_frame: str, seen: Sighting) -> bytes:
+    def _crop(self, map_frame: str, seen: ObjectSighting) -> bytes:
         # Use earlier images only: transforms for later ones may not have arrived yet.
         before = [each for each in self._pictures if 0 <= seen.seen_ns - each[0] <= SKEW_NS]
         if not before:

@@ -6,7 +6,7 @@ import math
 
 from swarm_consensus.nodes.object_messages import object_name
 from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.runtime.task_object_events import ObjectPlace, ObjectPlacesUpdate
 
 PERIOD_S, MOVED_M = 0.5, 0.1
@@ -20,7 +20,7 @@ class ObjectPlaces:
         self._identities: tuple[Identity, ...] = ()
         self._due_s = -math.inf
 
-    def news(self, objects: Objects | None, now_s: float) -> ObjectPlacesUpdate | None:
+    def news(self, objects: LikelyObjects | None, now_s: float) -> ObjectPlacesUpdate | None:
         """
         Return an update for the runtime, or None if nothing has changed.
 

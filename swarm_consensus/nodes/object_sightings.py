@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.memory.sightings import Sighting
+from swarm_consensus.memory.sightings import ObjectSighting
 from swarm_consensus.nodes.object_messages import Decided, label_scores, object_name, undecided
 from swarm_consensus.perception.object_map.object_map import ObjectMap
 from swarm_consensus.perception.tracker import Tracks
@@ -10,7 +10,7 @@ from swarm_consensus.perception.tracker import Tracks
 
 def sightings_of(
     object_map: ObjectMap, tracks: Tracks, decided: Decided = undecided
-) -> list[Sighting]:
+) -> list[ObjectSighting]:
     """
     Return a sighting for each object in the map.
 
@@ -27,7 +27,7 @@ def sightings_of(
         identity = objects.identities[place]
         label, confidence = next(iter(scores.items()), ('', float(objects.existence[place])))
         found.append(
-            Sighting(
+            ObjectSighting(
                 id=object_name(identity.id),
                 label=label,
                 position=tuple(objects.positions[place].tolist()),

@@ -21,7 +21,7 @@ from sensor_msgs.msg import CompressedImage, Image
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.decision.policy import Policies
-from swarm_consensus.memory.sightings import Sightings
+from swarm_consensus.memory.sightings import ObjectSightings
 from swarm_consensus.msg import ObjectMap as ObjectMapMessage
 from swarm_consensus.nodes.node_part import PartContext
 from swarm_consensus.nodes.object_labels import ObjectLabels
@@ -37,10 +37,10 @@ from swarm_consensus.nodes.object_sightings import sightings_of
 from swarm_consensus.nodes.track_topics import TRACKS, TrackTopics
 from swarm_consensus.perception.camera import Camera
 from swarm_consensus.perception.errors import PerceptionError
-from swarm_consensus.perception.object_map.absences import Sight
+from swarm_consensus.perception.object_map.absences import Visibility
 from swarm_consensus.perception.object_map.frames import FrameName
 from swarm_consensus.perception.object_map.identities import Remembered
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
 from swarm_consensus.perception.tracking import FrameTracks
 from swarm_consensus.perception.transforms import is_named
@@ -92,7 +92,7 @@ class ObjectTopics(TrackTopics):
         super().__init__(context)
         config = context.config
         self._settings = MapSettings(
-            config.robot, config.robots, sight=Sight(context.values['tracks_detected'])
+            config.robot, config.robots, sight=Visibility(context.values['tracks_detected'])
         )
         self._policies = Policies(config.policies)
         self._subject = context.values['objects_subject']
@@ -107,7 +107,7 @@ class ObjectTopics(TrackTopics):
         self._begun = False
         self._came: deque[ObjectPageNotification] = deque(maxlen=WAITING_MAX)
         self._known: FrameTracks | None = None
-        self._told: Objects | None = None
+        self._told: LikelyObjects | None = None
         self._told_ns = 0
         self._listeners = 0
         self._object_map = self._advertise(ObjectMapMessage, 'object_map', MAP)
@@ -120,7 +120,7 @@ class ObjectTopics(TrackTopics):
         self._wide_pages_wait = False
         self._share_timer: Timer | None = None
         self._remember = context.remember
-        self._sightings = Sightings(config.robot)
+        self._sightings = ObjectSightings(config.robot)
         self._remember_due_s = 0.0
         self._pictures: ObjectPictures | None = None
         if self._remember and context.values['memory_camera']:
@@ -308,7 +308,7 @@ class ObjectTopics(TrackTopics):
             for remember in self._remember:
                 remember(memory)
 
-    def _look_at_decisions(self, objects: Objects | None) -> None:
+    def _look_at_decisions(self, objects: LikelyObjects | None) -> None:
         labels, now_s = self._labels, time.monotonic()
         if labels is not None and now_s >= self._decided_due_s:
             self._decided_due_s = now_s + DECIDED_S
@@ -324,7 +324,7 @@ class ObjectTopics(TrackTopics):
     def _frame(self) -> str:
         return self._tracking.frame or 'map'
 
-    def _publish_map(self, objects: Objects | None) -> None:
+    def _publish_map(self, objects: LikelyObjects | None) -> None:
         """Publish a changed map: immediately if it has subscribers, otherwise rate-limited."""
         now_s = time.monotonic()
         frame = self._frame

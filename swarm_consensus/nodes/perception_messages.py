@@ -61,7 +61,7 @@ class Things:
 
 
 @value
-class Step:
+class StampedTransform:
     """One transform of a TFMessage."""
 
     parent: str
@@ -215,7 +215,7 @@ def look_from_serialized(data: bytes) -> Look:
     return Look(frame, stamp_ns, positions, covariances, scores, sizes, turns)
 
 
-def steps_from_serialized(data: bytes) -> list[Step]:
+def steps_from_serialized(data: bytes) -> list[StampedTransform]:
     """
     Return the transforms of a TFMessage.
 
@@ -227,7 +227,7 @@ def steps_from_serialized(data: bytes) -> list[Step]:
         for _ in range(reader.length()):
             stamp_ns, parent, child = reader.stamp_ns(), reader.text(), reader.text()
             x, y, z, *rotation = reader.numbers('d', 8, 7)
-            steps.append(Step(parent, child, stamp_ns, (x, y, z), tuple(rotation)))  # type: ignore[arg-type]
+            steps.append(StampedTransform(parent, child, stamp_ns, (x, y, z), tuple(rotation)))  # type: ignore[arg-type]
         reader.end()
     except (struct.error, ValueError):
         raise PerceptionError('bad_transforms', 'a message on /tf is no TFMessage') from None

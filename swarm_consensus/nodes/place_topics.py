@@ -48,12 +48,12 @@ from swarm_consensus.nodes.range_messages import (
 from swarm_consensus.nodes.transform_topics import feed_transforms
 from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.locating import (
-    Boxes,
-    Located,
+    ImageBoxes,
+    LocatedBoxes,
     Locating,
     LocatingSettings,
     Measured,
-    Way,
+    RangeSource,
 )
 from swarm_consensus.perception.places import Noise
 from swarm_consensus.perception.rigid import quaternion
@@ -63,17 +63,20 @@ DIAGNOSTICS_DEPTH = 10
 DEPTH = 2  # queue depth for measurements
 PERIOD_S = 1.0
 # Accepted message types and their readers, by locating method.
-READERS: dict[Way, dict[type, Callable[[bytes], Any]]] = {
-    Way.DEPTH: {Image: depth_from_serialized, CompressedImage: compressed_depth_from_serialized},
-    Way.SCAN: {LaserScan: scan_from_serialized},
-    Way.CLOUD: {PointCloud2: cloud_from_serialized},
+READERS: dict[RangeSource, dict[type, Callable[[bytes], Any]]] = {
+    RangeSource.DEPTH: {
+        Image: depth_from_serialized,
+        CompressedImage: compressed_depth_from_serialized,
+    },
+    RangeSource.SCAN: {LaserScan: scan_from_serialized},
+    RangeSource.CLOUD: {PointCloud2: cloud_from_serialized},
 }
 
 
 def settings_from(values: Mapping[str, Any]) -> LocatingSettings:
     """Return the settings for places, from validated parameters."""
     return LocatingSettings(
-        way=Way(values['places']),
+        way=RangeSource(values['places']),
         frame=values['places_frame'],
         ground_z=values['places_ground'],
         heights=heights_from(values),
@@ -176,7 +179,7 @@ class PlaceTopics:
         :param scores: 0 to 1, [n].
         :param classes: label index of each box, [n].
         """
-        found = Boxes(
+        found = ImageBoxes(
             frame_id,
             stamp.sec * 1_000_000_000 + stamp.nanosec,
             np.array(boxes, np.float64).reshape(-1, 4),
@@ -263,7 +266,7 @@ class PlaceTopics:
         )
 
 
-def _things(found: Located) -> Things:
+def _things(found: LocatedBoxes) -> Things:
     count = len(found.places)
     return Things(
         found.frame,

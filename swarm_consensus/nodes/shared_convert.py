@@ -9,14 +9,14 @@ from builtin_interfaces.msg import Time
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.msg import SharedItem as SharedItemMessage
 from swarm_consensus.msg import SharedValue as SharedValueMessage
-from swarm_consensus.protocols.crdt import Action, Item, Kind, Operation
-from swarm_consensus.runtime.shared_events import SharedEvent
+from swarm_consensus.protocols.crdt import Action, SharedItem, SharedKind, SharedOperation
+from swarm_consensus.runtime.shared_events import SharedKeyChange
 from swarm_consensus.srv import SharedChange
 
 INT64_MAX = 2**63 - 1
 
 
-def operation_from_request(request: SharedChange.Request) -> Operation:
+def operation_from_request(request: SharedChange.Request) -> SharedOperation:
     """
     Convert a `shared_change` request to an operation.
 
@@ -27,10 +27,10 @@ def operation_from_request(request: SharedChange.Request) -> Operation:
         action = Action(number)
     except ValueError:
         raise ValueError(f'{number} is no operation of the shared state') from None
-    return Operation(action, request.key, request.value.tobytes(), request.amount)
+    return SharedOperation(action, request.key, request.value.tobytes(), request.amount)
 
 
-def item_to_message(item: Item) -> SharedItemMessage:
+def item_to_message(item: SharedItem) -> SharedItemMessage:
     """Return an item as a message."""
     return SharedItemMessage(
         key=item.key,
@@ -41,21 +41,21 @@ def item_to_message(item: Item) -> SharedItemMessage:
     )
 
 
-def item_from_message(message: SharedItemMessage) -> Item:
+def item_from_message(message: SharedItemMessage) -> SharedItem:
     """
     Return the item in a message.
 
     :raises ValueError: the kind is unknown to this version.
     """
-    return Item(
+    return SharedItem(
         key=message.key,
-        kind=Kind(message.kind),
+        kind=SharedKind(message.kind),
         values=tuple(value.data.tobytes() for value in message.values),
         count=message.count,
     )
 
 
-def event_to_message(event: SharedEvent, sequence: int, stamp: Time) -> SharedEventMessage:
+def event_to_message(event: SharedKeyChange, sequence: int, stamp: Time) -> SharedEventMessage:
     """Return a change as a message."""
     return SharedEventMessage(
         stamp=stamp, sequence=sequence, key=event.key, items=list(map(item_to_message, event.items))

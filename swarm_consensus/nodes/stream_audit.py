@@ -9,7 +9,7 @@ import msgspec
 
 from swarm_consensus.decision.types import Decision, Level, Status
 from swarm_consensus.missions.texts import describe
-from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord
+from swarm_consensus.protocols.event_log.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.protocols.missions.events import Event
 from swarm_consensus.protocols.values import replace, value
 from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification, Vote
@@ -83,11 +83,11 @@ def without_votes(decision: Decision) -> EvidenceRecord:
     )
 
 
-def evidence_append(news: EvidenceNotification, robot: str, time_ns: int) -> Append:
+def evidence_append(news: EvidenceNotification, robot: str, time_ns: int) -> RecordAppend:
     """Return the append request that records a decision."""
     votes = tuple([_vote(each, news.labels, news.decision.choice) for each in news.votes])
     record = replace(without_votes(news.decision), robot=robot, votes=votes, exact=news.exact)
-    return Append((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
+    return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
 
 
 def _vote(vote: Vote, labels: tuple[str, ...], choice: str) -> VoteRecord:
@@ -99,7 +99,7 @@ def _vote(vote: Vote, labels: tuple[str, ...], choice: str) -> VoteRecord:
     return VoteRecord(vote.robot, vote.weight, {x: round(odds[x] / total, 6) for x in kept})
 
 
-def steps_append(news: StepsNotification, time_ns: int) -> Append:
+def steps_append(news: StepsNotification, time_ns: int) -> RecordAppend:
     """Return an append for mission steps, numbered because a reboot repeats them."""
     records = []
     for number, recorded in enumerate(news.events, start=news.first):
@@ -109,7 +109,9 @@ def steps_append(news: StepsNotification, time_ns: int) -> Append:
             *(type(event).__name__, describe(event), _data(event)),
         )
         records.append(NewRecord(msgspec.json.encode(step), STEPS, published_ns=time_ns))
-    return Append(tuple(records), f'mission/{news.serial}', news.run * _RUN_NUMBERS + news.first)
+    return RecordAppend(
+        tuple(records), f'mission/{news.serial}', news.run * _RUN_NUMBERS + news.first
+    )
 
 
 def _data(event: Event) -> Any:

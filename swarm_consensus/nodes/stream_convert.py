@@ -11,13 +11,13 @@ from swarm_consensus.msg import MissingRecords, StreamChannel
 from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.protocols.event_log.mcap import join_qos, split_qos
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Channel,
     Missing,
     NewRecord,
-    Page,
     Reason,
-    Record,
+    RecordAppend,
+    StreamPage,
+    StreamRecord,
 )
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
@@ -39,7 +39,7 @@ def append_bytes(request: AppendRecords.Request) -> int:
     return len(request.data) + sum([len(key.encode()) for key in request.keys])
 
 
-def append_from_request(request: AppendRecords.Request) -> Append:
+def append_from_request(request: AppendRecords.Request) -> RecordAppend:
     """
     Convert an `AppendRecords` request to an append.
 
@@ -53,7 +53,7 @@ def append_from_request(request: AppendRecords.Request) -> Append:
         raise ValueError(f'there are {len(keys)} keys for {len(parts)} records; give one for each')
     channel = channel_of(request.topic or f'/{request.stream}', request.encoding, request.type)
     records = [NewRecord(data, channel, key) for data, key in zip(parts, keys, strict=True)]
-    return Append(tuple(records), request.producer, request.number)
+    return RecordAppend(tuple(records), request.producer, request.number)
 
 
 def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
@@ -72,7 +72,7 @@ def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
         ) from None
 
 
-def fill_read_response(response: ReadRecords.Response, page: Page) -> None:
+def fill_read_response(response: ReadRecords.Response, page: StreamPage) -> None:
     """Write a page into a `ReadRecords` response."""
     records = page.records
     channels = list(dict.fromkeys([record.channel for record in records]))
@@ -101,7 +101,7 @@ def fill_read_response(response: ReadRecords.Response, page: Page) -> None:
     ]
 
 
-def page_from_response(response: ReadRecords.Response) -> Page:
+def page_from_response(response: ReadRecords.Response) -> StreamPage:
     """
     Return the page in a response.
 
@@ -121,8 +121,8 @@ def page_from_response(response: ReadRecords.Response) -> Page:
         strict=True,
     )
     records = [
-        Record(offset, time_ns, published_ns, data, channels[channel], key)
+        StreamRecord(offset, time_ns, published_ns, data, channels[channel], key)
         for offset, time_ns, published_ns, data, channel, key in fields
     ]
     missing = [Missing(Reason(x.reason), x.first, x.end, x.count) for x in response.missing]
-    return Page(tuple(records), response.next, response.end, tuple(missing))
+    return StreamPage(tuple(records), response.next, response.end, tuple(missing))

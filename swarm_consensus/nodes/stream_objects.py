@@ -8,21 +8,21 @@ import msgspec
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.msg import MapObject, ObjectMap
-from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord
+from swarm_consensus.protocols.event_log.records import Channel, NewRecord, RecordAppend
 
 OBJECTS = Channel('/objects', 'json')
 # Minimum distance from the last recorded position; smaller moves are mostly noise.
 MOVED_M = 0.5
 
 
-class ObjectChanges:
+class ObjectRecords:
     """Compares each map with the last recorded state of its objects."""
 
     def __init__(self) -> None:
         # Last recorded state and frame, by object ID.
         self._written: dict[str, tuple[MapObject, str]] = {}
 
-    def append(self, serialized: bytes, time_ns: int) -> Append:
+    def append(self, serialized: bytes, time_ns: int) -> RecordAppend:
         """Return a record for each changed object in an ObjectMap, if any."""
         message = deserialize_message(serialized, ObjectMap)
         frame, records = message.header.frame_id, []
@@ -32,7 +32,7 @@ class ObjectChanges:
                 records.append(_record(event, each, frame, time_ns))
         for name in sorted(self._written.keys() - {each.id for each in message.objects}):
             records.append(_record('gone', *self._written.pop(name), time_ns))
-        return Append(tuple(records))
+        return RecordAppend(tuple(records))
 
     def _change(self, now: MapObject, frame: str) -> str:
         if now.id not in self._written:

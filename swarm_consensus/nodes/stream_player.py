@@ -11,10 +11,10 @@ from typing import Any
 from rclpy.node import Node
 
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.event_log.worker import Refusal, StreamWorker
+from swarm_consensus.event_log.worker import StreamRefusal, StreamWorker
 from swarm_consensus.nodes.definitions import message_type
 from swarm_consensus.nodes.offered_qos import playback_qos
-from swarm_consensus.protocols.event_log.records import Channel, Page, Reason, Record
+from swarm_consensus.protocols.event_log.records import Channel, Reason, StreamPage, StreamRecord
 from swarm_consensus.storage.turns import started
 
 PAGE = 1_000
@@ -48,7 +48,7 @@ class Player:
         self._type = ''
         self._warned: set[str] = set()
         self._closed = threading.Event()
-        self._answers: SimpleQueue[Page | Refusal | None] = SimpleQueue()
+        self._answers: SimpleQueue[StreamPage | StreamRefusal | None] = SimpleQueue()
         self._thread = started(f'play {stream}', self._run, failed)
 
     def close(self) -> None:
@@ -73,12 +73,12 @@ class Player:
                 return
             self._publisher.publish(record.data)
 
-    def _records(self) -> Iterator[Record]:
+    def _records(self) -> Iterator[StreamRecord]:
         offset = None
         while not self._closed.is_set():
             self._worker.read(self._stream, _begin(offset), PAGE, self._answers.put, WAIT_S)
             answer = self._answers.get()
-            if isinstance(answer, Refusal):
+            if isinstance(answer, StreamRefusal):
                 self._warn(answer.reason)
                 self._closed.wait(RETRY_S)
             elif answer is not None:
@@ -88,7 +88,7 @@ class Player:
                 yield from answer.records
                 offset = answer.next
 
-    def _is_playable(self, record: Record) -> bool:
+    def _is_playable(self, record: StreamRecord) -> bool:
         """Return whether a record is playable; the first message sets the topic type."""
         kind = record.channel.schema_name
         if record.channel.encoding != 'cdr':
@@ -110,7 +110,7 @@ class Player:
         """Return the newest record's QoS; older releases did not record it."""
         self._worker.read(self._stream, _newest, 1, self._answers.put, 0.0)
         answer = self._answers.get()
-        newest = answer.records if isinstance(answer, Page) else ()
+        newest = answer.records if isinstance(answer, StreamPage) else ()
         return next((each.channel.qos for each in newest), '') or first.qos
 
     def _warn(self, text: str) -> None:

@@ -18,21 +18,21 @@ from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.event_log.book import StreamBook
 from swarm_consensus.event_log.copies import Copies
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.event_log.transfers import Outgoing
-from swarm_consensus.event_log.worker import MakeCopies, Refusal, StreamReport, StreamWorker
+from swarm_consensus.event_log.transfers import OutgoingBatch
+from swarm_consensus.event_log.worker import MakeCopies, StreamRefusal, StreamReport, StreamWorker
 from swarm_consensus.msg import Decision, StreamState, TaskState
 from swarm_consensus.nodes.matched_subscription import type_name
 from swarm_consensus.nodes.stream_audit import evidence_append, steps_append
 from swarm_consensus.nodes.stream_convert import append_from_request, channel_of, fill_read_response
-from swarm_consensus.nodes.stream_objects import ObjectChanges
+from swarm_consensus.nodes.stream_objects import ObjectRecords
 from swarm_consensus.nodes.stream_player import Player
 from swarm_consensus.protocols.event_log.records import (
     PRODUCER_CHARACTERS_MAX,
-    Append,
     Appended,
     Channel,
     NewRecord,
-    Page,
+    RecordAppend,
+    StreamPage,
     StreamSettings,
 )
 from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification
@@ -76,7 +76,7 @@ class StreamStore:
         self._topics = topics
         self._failed = failed
         self._robot = config.robot
-        self._objects = ObjectChanges()
+        self._objects = ObjectRecords()
         self._players: list[Player] = []
         self._copies, self._acks = (
             {name: int(each[key]) for name, each in settings.items()} for key in ('copies', 'acks')
@@ -102,7 +102,7 @@ class StreamStore:
         floor = incarnation * 1_000
 
         def make(book: StreamBook, complain: Callable[[str, str], object], now_ns: int) -> Copies:
-            outgoing = Outgoing(*copy_sizes(config))
+            outgoing = OutgoingBatch(*copy_sizes(config))
             return Copies(book, self._copies, floor, outgoing, time.time_ns, complain, now_ns)
 
         return make
@@ -137,9 +137,11 @@ class StreamStore:
     ) -> None:
         """Queue another node's serialized, timestamped messages for writing."""
 
-        def make(some: list[tuple[bytes, int]]) -> Append:
+        def make(some: list[tuple[bytes, int]]) -> RecordAppend:
             channel = self._channel(topic, kind, qos)
-            return Append(tuple([NewRecord(data, channel, '', at_ns) for data, at_ns in some]))
+            return RecordAppend(
+                tuple([NewRecord(data, channel, '', at_ns) for data, at_ns in some])
+            )
 
         size = sum([len(data) for data, _ in messages])
         for stream in self._topics[topic]:
@@ -163,12 +165,12 @@ class StreamStore:
         """Publish the messages of a stream on a topic, until `close`."""
         self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
 
-    def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> Append:
+    def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> RecordAppend:
         """Build the append for a message; runs in the stream thread."""
         producer, number = _number(message)
         data = message if isinstance(message, bytes) else serialize_message(message)
         record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
-        return Append((record,), producer, number)
+        return RecordAppend((record,), producer, number)
 
     def append(self, request: AppendRecords.Request, done: Callable[[Fill], object]) -> None:
         """Append records, then pass `done` a function that fills in the response."""
@@ -178,8 +180,8 @@ class StreamStore:
             done(_refused(str(error)))
             return
 
-        def tell(result: Appended | Refusal) -> None:
-            if isinstance(result, Refusal):
+        def tell(result: Appended | StreamRefusal) -> None:
+            if isinstance(result, StreamRefusal):
                 done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
                 return
             offset, repeated = result.offset, result.repeated
@@ -203,8 +205,8 @@ class StreamStore:
             done(_refused(f'begin is {request.begin}, give one of the constants of ReadRecords'))
             return
 
-        def tell(result: Page | Refusal) -> None:
-            if isinstance(result, Refusal):
+        def tell(result: StreamPage | StreamRefusal) -> None:
+            if isinstance(result, StreamRefusal):
                 done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
                 return
 

@@ -25,7 +25,7 @@ from swarm_consensus.nodes.matched_subscription import MatchedSubscription
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.nodes.perception_messages import (
-    Step,
+    StampedTransform,
     look_from_serialized,
     pose_covariance_from_serialized,
     tracks_to_serialized,
@@ -160,7 +160,7 @@ class TrackTopics(NodePart):
         self._tracking.add(look, self._node.get_clock().now().nanoseconds)
         self._step()
 
-    def _is_own(self, step: Step) -> bool:
+    def _is_own(self, step: StampedTransform) -> bool:
         """Return whether this node published the transform."""
         return False
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.nodes.perception_messages import Step, steps_from_serialized
+from swarm_consensus.nodes.perception_messages import StampedTransform, steps_from_serialized
 from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.transforms import TransformBuffer
 
@@ -48,7 +48,7 @@ class TransformFeed:
         buffer: TransformBuffer,
         problems: Problems,
         came: Callable[[set[str]], object],
-        is_own: Callable[[Step], bool],
+        is_own: Callable[[StampedTransform], bool],
         topics: tuple[str, ...],
     ) -> None:
         self._buffer = buffer
@@ -88,7 +88,7 @@ class TransformFeed:
                 self._problems.add(problem)
         self._came(frames)
 
-    def _add(self, step: Step, static: bool, is_global: bool) -> PerceptionError | None:
+    def _add(self, step: StampedTransform, static: bool, is_global: bool) -> PerceptionError | None:
         """Add a transform to the buffer; return the error if it is rejected."""
         try:
             replaces = self._buffer.add(
@@ -112,7 +112,7 @@ def feed_transforms(
     subscribe: Subscribe,
     problems: Problems,
     came: Callable[[set[str]], object],
-    is_own: Callable[[Step], bool] = lambda step: False,
+    is_own: Callable[[StampedTransform], bool] = lambda step: False,
     resolve: Callable[[str], str] | None = None,
 ) -> TransformFeed:
     """

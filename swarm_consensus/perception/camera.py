@@ -24,7 +24,7 @@ IDENTITY = (1.0, 0.0, 0.0, 0.0, 1.0, 0.0, 0.0, 0.0, 1.0)
 
 
 @value
-class Calibration:
+class CameraCalibration:
     """
     The fields of a sensor_msgs/CameraInfo; see that message for their meaning.
 
@@ -53,7 +53,7 @@ class Camera:
     :raises PerceptionError: the calibration is invalid or of an unknown kind.
     """
 
-    def __init__(self, calibration: Calibration, rectified: bool = False) -> None:
+    def __init__(self, calibration: CameraCalibration, rectified: bool = False) -> None:
         c = calibration
         binning = (max(c.binning_x, 1), max(c.binning_y, 1))
         x, y, width, height = c.roi

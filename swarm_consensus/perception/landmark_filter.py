@@ -42,7 +42,7 @@ class OdometryError:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class OdometryStep:
     """
     Odometry motion of a robot, relative to its previous pose.
 
@@ -58,10 +58,10 @@ class Step:
     way: float = 0.0
     turned: float = 0.0
 
-    def then(self, ahead: float, left: float, turn: float) -> Step:
+    def then(self, ahead: float, left: float, turn: float) -> OdometryStep:
         """Return this step followed by a translation in the robot frame and a turn."""
         x, y = (rotation(self.turn) @ (ahead, left)).tolist()
-        return Step(
+        return OdometryStep(
             self.ahead + x,
             self.left + y,
             self.turn + turn,
@@ -168,7 +168,7 @@ class LandmarkFilter:
         way, turn = self._mean[3:BASE].tolist()
         return way, turn
 
-    def move(self, step: Step) -> None:
+    def move(self, step: OdometryStep) -> None:
         """Apply an odometry step to the state."""
         heading, way_scale, turn_scale = self._mean[2:BASE].tolist()
         # Half of the rotation error also rotates the displacement.

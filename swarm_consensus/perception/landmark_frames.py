@@ -30,7 +30,7 @@ from swarm_consensus.perception.object_map.alignment import (
 from swarm_consensus.perception.object_map.estimates import US, Estimates, Floats, Integers
 from swarm_consensus.perception.object_map.frames import FrameName, frame_name, placement, way_of
 from swarm_consensus.perception.object_map.identities import Remembered
-from swarm_consensus.perception.object_map.pages import Placement
+from swarm_consensus.perception.object_map.pages import FramePlacement
 
 # Minimum interval between transform searches for a pair of groups, and maximum searches per call.
 SEARCH_US, SEARCHES_MAX = 5 * US, 10
@@ -56,7 +56,7 @@ BEND_M = 0.15
 
 
 @dataclass(frozen=True, slots=True)
-class Memory:
+class SavedLandmarks:
     """Objects saved by an earlier boot, and the common frame that they are in."""
 
     frame: FrameName
@@ -100,7 +100,7 @@ class Frames:
     """
 
     def __init__(
-        self, settings: AlignmentSettings, robot: str, memory: Memory | None = None
+        self, settings: AlignmentSettings, robot: str, memory: SavedLandmarks | None = None
     ) -> None:
         self._settings = settings
         self._likely = replace(settings, evidence_min=0.0, lead_min=settings.lead_min / 2.0)
@@ -112,7 +112,7 @@ class Frames:
         self._begin()
 
     def _begin(self) -> None:
-        self.placed: Placement | None = None
+        self.placed: FramePlacement | None = None
         self.reason = 'nothing was seen yet'
         self.is_stray = False
         self._mine = np.zeros((0, 2))
@@ -153,7 +153,7 @@ class Frames:
         return {}
 
     def find(
-        self, tracks: Estimates, placements: Mapping[str, Placement | None], now_us: int
+        self, tracks: Estimates, placements: Mapping[str, FramePlacement | None], now_us: int
     ) -> None:
         """
         Update the placement of this robot's frame.
@@ -213,7 +213,10 @@ class Frames:
         )
 
     def _place(
-        self, ways: Mapping[str, Alignment], placements: Mapping[str, Placement | None], now_us: int
+        self,
+        ways: Mapping[str, Alignment],
+        placements: Mapping[str, FramePlacement | None],
+        now_us: int,
     ) -> None:
         """Derive the common frame from the peers' placements, or create it."""
         told = {name: placements.get(name) for name in ways}
@@ -356,7 +359,7 @@ def _softened(beliefs: Floats) -> Floats:
     return np.asarray((1.0 - LABEL_ERROR) * beliefs + LABEL_ERROR / beliefs.shape[1])
 
 
-def _remembered(memory: Memory, labels: tuple[str, ...]) -> Landmarks:
+def _remembered(memory: SavedLandmarks, labels: tuple[str, ...]) -> Landmarks:
     """Convert the objects saved by an earlier boot to landmarks."""
     columns = {name: place for place, name in enumerate(labels)}
     beliefs = np.zeros((len(memory.objects), len(labels) + 1))

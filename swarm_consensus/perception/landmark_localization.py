@@ -17,13 +17,13 @@ from numpy.typing import NDArray
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import Floats, rotation
-from swarm_consensus.perception.landmark_frames import Frames, Memory
+from swarm_consensus.perception.landmark_frames import Frames, SavedLandmarks
 from swarm_consensus.perception.landmark_map import SECOND
-from swarm_consensus.perception.landmark_slam import LandmarkSlam, SlamSettings, View
+from swarm_consensus.perception.landmark_slam import LandmarkSlam, Sector, SlamSettings
 from swarm_consensus.perception.landmark_teammates import TeamPaths
 from swarm_consensus.perception.object_map.alignment import Alignment, AlignmentSettings
 from swarm_consensus.perception.object_map.frames import Told, way_of
-from swarm_consensus.perception.object_map.pages import Placement
+from swarm_consensus.perception.object_map.pages import FramePlacement
 from swarm_consensus.perception.tracker import Tracks
 
 # Faster motion means that the odometry was reset, for example by a driver restart.
@@ -62,7 +62,7 @@ class OdometryLook:
 
 
 @dataclass(frozen=True, slots=True)
-class Located:
+class LocalizationResult:
     """
     Localization result after an observation.
 
@@ -81,7 +81,7 @@ class Located:
     pose: Floats
     covariance: Floats
     odometry: Alignment
-    placed: Placement | None
+    placed: FramePlacement | None
     mates: tuple[str, ...]
     reason: str
 
@@ -124,7 +124,7 @@ class Located:
         return turn, np.array([*self.odometry.shift.tolist(), 0.0])
 
 
-class Localization:
+class LandmarkLocalization:
     """Localizes a robot from its own observations and those of its peers."""
 
     def __init__(
@@ -132,7 +132,7 @@ class Localization:
         robot: str,
         slam: SlamSettings,
         alignment: AlignmentSettings,
-        memory: Memory | None = None,
+        memory: SavedLandmarks | None = None,
     ) -> None:
         self._slam = LandmarkSlam(slam)
         self._frames = Frames(alignment, robot, memory)
@@ -209,7 +209,7 @@ class Localization:
             # This robot's map is distorted.
             self._restart(time_s)
 
-    def located(self) -> Located | None:
+    def located(self) -> LocalizationResult | None:
         """Return the current estimate, or None before the first observation."""
         look = self._look
         if look is None:
@@ -221,7 +221,7 @@ class Localization:
         frames = self._frames
         is_early = frames.placed is None or stamp_ns / SECOND < self._unplaced_s + PREVIEW_S
         tracks = self._slam.preview(stamp_ns) if is_early else self._slam.tracks(stamp_ns)
-        return Located(
+        return LocalizationResult(
             stamp_ns,
             self._frame,
             _some(tracks, ~self._paths.among(tracks)),
@@ -239,11 +239,11 @@ def _some(tracks: Tracks, which: NDArray[np.bool_]) -> Tracks:
     return replace(tracks, **{name: getattr(tracks, name)[which] for name in arrays})
 
 
-def _view(view: FieldOfView | None, heading: float) -> View:
+def _view(view: FieldOfView | None, heading: float) -> Sector:
     """Return the sector in which objects are detectable, in the robot frame."""
     if view is None:
-        return View(0.0, 0.0)
+        return Sector(0.0, 0.0)
     x, y, _ = view.rotation[:, 0].tolist()
     # Round the angles so that similar observations share one view.
     middle = math.remainder(math.atan2(y, x) - heading, 2.0 * math.pi)
-    return View(round(middle, 1), round(VIEW_SHARE * view.horizontal, 1))
+    return Sector(round(middle, 1), round(VIEW_SHARE * view.horizontal, 1))

@@ -15,7 +15,7 @@ import math
 import numpy as np
 
 from swarm_consensus.perception.assignment import assign
-from swarm_consensus.perception.landmark_filter import Floats, OdometryError, Step, rotation
+from swarm_consensus.perception.landmark_filter import Floats, OdometryError, OdometryStep, rotation
 
 LOG_2PI = math.log(2.0 * math.pi)
 # 99 % and 99.9 % gates on the squared distance from an object (chi-square, 2 degrees of freedom).
@@ -42,7 +42,7 @@ HEADING = 0.07
 
 
 @dataclass(slots=True, eq=False)
-class Sighting:
+class LandmarkSighting:
     """
     An object that is being tracked over consecutive observations.
 
@@ -119,14 +119,14 @@ class Glimpse:
     :param scores: mean scores of the period.
     """
 
-    sighting: Sighting
+    sighting: LandmarkSighting
     place: Floats
     covariance: Floats
     labels: Floats
     scores: Floats
 
 
-class Sightings:
+class LandmarkSightings:
     """
     All active sightings.
 
@@ -137,7 +137,7 @@ class Sightings:
         self._error = error
         self._kept_s = kept_s
         self._next = 1
-        self._known: list[Sighting] = []
+        self._known: list[LandmarkSighting] = []
         # Odometry only: x, y, heading, total distance and total rotation.
         self._odometry = np.zeros(5)
 
@@ -150,7 +150,7 @@ class Sightings:
         """Drop all sightings; their numbers are not reused."""
         self._known = []
 
-    def move(self, step: Step) -> None:
+    def move(self, step: OdometryStep) -> None:
         """Apply an odometry step."""
         way = rotation(float(self._odometry[2])) @ (step.ahead, step.left)
         self._odometry = self._odometry + (*way.tolist(), step.turn, step.way, step.turned)
@@ -170,7 +170,7 @@ class Sightings:
         :param places: positions in the robot frame, [detections, 2].
         :param scores: [detections, labels].
         :param likely: log-likelihood of each label, [detections, labels].
-        :param solids: as in `Sighting`, [detections, 3].
+        :param solids: as in `LandmarkSighting`, [detections, 3].
         """
         self._known = [each for each in self._known if time_s - each.last_s <= self._kept_s]
         for each in self._known:
@@ -186,7 +186,7 @@ class Sightings:
         for detection, point in enumerate(points):
             if detection not in found:
                 nothing = np.zeros(likely.shape[1])
-                each = Sighting(
+                each = LandmarkSighting(
                     self.number(), point, spread[detection], nothing, nothing, time_s, time_s
                 )
                 each.news = nothing
@@ -211,7 +211,7 @@ class Sightings:
 
     def _same_as(
         self, time_s: float, points: Floats, spread: Floats, likely: Floats
-    ) -> dict[int, Sighting]:
+    ) -> dict[int, LandmarkSighting]:
         """Return the sightings that are seen again, by detection."""
         if not self._known:
             return {}
@@ -265,7 +265,7 @@ class Sightings:
             each.news, each.fresh = np.zeros(len(each.news)), 0
         return sorted(found, key=lambda glimpse: -glimpse.sighting.looks)
 
-    def _judge(self, sighting: Sighting) -> None:
+    def _judge(self, sighting: LandmarkSighting) -> None:
         """Mark an object as moving if its displacement exceeds the odometry error."""
         begun_s, before, start, variance = sighting.trail[0]
         now_s, now, end, other = sighting.trail[-1]

@@ -23,13 +23,13 @@ import math
 import numpy as np
 
 from swarm_consensus.perception.labels import LabelTable
-from swarm_consensus.perception.landmark_filter import Floats, OdometryError, Step, rotation
+from swarm_consensus.perception.landmark_filter import Floats, OdometryError, OdometryStep, rotation
 from swarm_consensus.perception.landmark_map import ODDS_SEEN, LandmarkMap, news
 from swarm_consensus.perception.landmark_sightings import (
     APART,
     FALSE_DENSITY,
     Glimpse,
-    Sightings,
+    LandmarkSightings,
     fit,
     same,
     widened,
@@ -92,7 +92,7 @@ class SlamSettings:
 
 
 @dataclass(frozen=True, slots=True)
-class View:
+class Sector:
     """A viewing sector: its centre angle relative to straight ahead, and its width."""
 
     middle: float
@@ -104,9 +104,9 @@ class _Moment:
     """The glimpses of a few seconds, and the robot's motion during that period."""
 
     time_s: float
-    step: Step
+    step: OdometryStep
     glimpses: list[Glimpse]
-    views: tuple[View, ...]
+    views: tuple[Sector, ...]
 
 
 class LandmarkSlam:
@@ -115,7 +115,7 @@ class LandmarkSlam:
     def __init__(self, settings: SlamSettings) -> None:
         self._settings = settings
         self._labels = LabelTable(settings.label_error)
-        self._sightings = Sightings(settings.odometry, settings.kept_s)
+        self._sightings = LandmarkSightings(settings.odometry, settings.kept_s)
         self.restart()
 
     def restart(self) -> None:
@@ -124,13 +124,13 @@ class LandmarkSlam:
         # Hypotheses, most likely first.
         self._maps = [LandmarkMap(self._settings.odometry)]
         self._waiting: deque[_Moment] = deque()
-        self._step = Step()
+        self._step = OdometryStep()
         self._begun_s = self._looked_s = -math.inf
         self._blur = 0.0
         self._joined_s = -math.inf
         # Time, total distance and total rotation at the last evaluated moment.
         self._now = np.zeros(3)
-        self._views: set[View] = set()
+        self._views: set[Sector] = set()
         self._preview: LandmarkMap | None = None
 
     @property
@@ -161,7 +161,7 @@ class LandmarkSlam:
             self._end_moment()
         self._step = self._step.then(ahead, left, turn)
         longer, more = (1.0 + scale for scale in self._maps[0].filter.scales)
-        self._sightings.move(Step().then(ahead * longer, left * longer, turn * more))
+        self._sightings.move(OdometryStep().then(ahead * longer, left * longer, turn * more))
 
     def look(
         self,
@@ -170,7 +170,7 @@ class LandmarkSlam:
         covariances: Floats,
         scores: Sequence[Mapping[str, float]],
         solids: Floats | None = None,
-        view: View | None = None,
+        view: Sector | None = None,
     ) -> None:
         """
         Process the detections of one instant.
@@ -188,7 +188,7 @@ class LandmarkSlam:
         self._sightings.look(time_s, places, covariances, table, likely, solids)
         if not self._views:
             self._blur = 0.0
-        self._views.add(View(0.0, self._settings.view) if view is None else view)
+        self._views.add(Sector(0.0, self._settings.view) if view is None else view)
         self._looked_s = time_s
         if time_s - self._begun_s >= self._settings.glimpse_s:
             self._end_moment()
@@ -200,7 +200,7 @@ class LandmarkSlam:
         self._begun_s = self._looked_s
         glimpses = self._sightings.glimpses()
         self._waiting.append(_Moment(self._looked_s, self._step, glimpses, tuple(self._views)))
-        self._step = Step()
+        self._step = OdometryStep()
         self._views.clear()
         self._preview = None
 
@@ -342,7 +342,9 @@ class LandmarkSlam:
         known.correct(row, glimpse, now, rounds)
         return known
 
-    def _miss(self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[View]) -> None:
+    def _miss(
+        self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[Sector]
+    ) -> None:
         """Penalize a map for visible landmarks that were missed, and drop unlikely ones."""
         settings = self._settings
         if not known.numbers:

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.perception.object_map.alignment import Alignment, deviations
-from swarm_consensus.perception.object_map.pages import LENGTH_M, Page
+from swarm_consensus.perception.object_map.pages import LENGTH_M, MapPage
 from swarm_consensus.perception.tracker import Tracks
 
 # Poses are kept at most once a second.
@@ -67,7 +67,7 @@ class TeamPaths:
         for path in self._paths.values():
             path.way = None
 
-    def update(self, pages: Mapping[str, Page], ways: Mapping[str, Alignment]) -> None:
+    def update(self, pages: Mapping[str, MapPage], ways: Mapping[str, Alignment]) -> None:
         """
         Add the newest poses.
 
@@ -80,7 +80,7 @@ class TeamPaths:
                 path = self._add(robot, page)
                 path.way = ways.get(robot, path.way)
 
-    def _add(self, robot: str, page: Page) -> _Path:
+    def _add(self, robot: str, page: MapPage) -> _Path:
         time_s = page.stamp_us / 1e6
         x, y, _, heading = (each * LENGTH_M for each in page.pose)
         pose = Alignment(heading, np.array([x, y]), (), 0.0, 0.0)

@@ -54,7 +54,7 @@ RESTART_NS = 2 * SECOND
 SAME_PLACE_M = 0.002
 
 
-class Way(Enum):
+class RangeSource(Enum):
     """Method for determining the distance of an object."""
 
     DEPTH = 'depth'
@@ -66,14 +66,14 @@ class Way(Enum):
 
 # Counter and display name used when an image has no matching measurement.
 MISSING = {
-    Way.DEPTH: ('no_depth_picture', 'depth image'),
-    Way.SCAN: ('no_scan', 'scan'),
-    Way.CLOUD: ('no_cloud', 'point cloud'),
+    RangeSource.DEPTH: ('no_depth_picture', 'depth image'),
+    RangeSource.SCAN: ('no_scan', 'scan'),
+    RangeSource.CLOUD: ('no_cloud', 'point cloud'),
 }
 
 
 @value
-class Boxes:
+class ImageBoxes:
     """
     The detections in one image.
 
@@ -118,7 +118,7 @@ class LocatingSettings:
     :param topic: measurement topic, for error messages; `camera_topic` is the calibration topic.
     """
 
-    way: Way
+    way: RangeSource
     frame: str = ''
     ground_z: float = 0.0
     heights: Mapping[str, float] = field(default_factory=dict)
@@ -130,7 +130,7 @@ class LocatingSettings:
 
 
 @value
-class Located:
+class LocatedBoxes:
     """
     The located objects of one image, in its camera frame.
 
@@ -168,7 +168,7 @@ class _Context:
 
 @dataclass(slots=True)
 class _Waiting:
-    boxes: Boxes
+    boxes: ImageBoxes
     context: _Context
     since_ns: int
     awaited: frozenset[str] = frozenset()
@@ -239,7 +239,7 @@ class Locating:
         while self._measured and self._measured[0].stamp_ns < stamp_ns:
             self._measured.pop(0)
 
-    def add(self, boxes: Boxes, now_ns: int) -> None:
+    def add(self, boxes: ImageBoxes, now_ns: int) -> None:
         """Queue the detections of an image; `step` locates them."""
         context = self._expected
         image = (boxes.frame.lstrip('/'), boxes.stamp_ns)
@@ -253,7 +253,7 @@ class Locating:
         else:
             self._waiting.append(_Waiting(boxes, context, now_ns))
 
-    def step(self, now_ns: int) -> list[Located]:
+    def step(self, now_ns: int) -> list[LocatedBoxes]:
         """Return the results completed since the last call, including empty images."""
         waiting, self._waiting = self._waiting, []
         found = []
@@ -275,7 +275,7 @@ class Locating:
             self._drop_before(oldest_ns - APART_MAX_NS)
         return found
 
-    def _locate(self, boxes: Boxes, context: _Context, patient: bool) -> Located:
+    def _locate(self, boxes: ImageBoxes, context: _Context, patient: bool) -> LocatedBoxes:
         view = self._find_view(context)
         up = view.pose.rotation.T
         places, scores, labels = [], [], []
@@ -292,15 +292,15 @@ class Locating:
                 scores.append(score)
                 labels.append(label)
         self.taken += len(places)
-        return Located(boxes.frame, boxes.stamp_ns, places, scores, labels, up)
+        return LocatedBoxes(boxes.frame, boxes.stamp_ns, places, scores, labels, up)
 
-    def _answers(self, boxes: Boxes, view: CameraView, context: _Context) -> list[Answer]:
+    def _answers(self, boxes: ImageBoxes, view: CameraView, context: _Context) -> list[Answer]:
         settings = self._settings
         corners, noise = boxes.corners, settings.noise
-        if settings.way is Way.GROUND:
+        if settings.way is RangeSource.GROUND:
             rounded = [n for n, label in enumerate(boxes.labels) if label in settings.rounded]
             return from_ground(view, corners, settings.ground_z, noise, rounded)
-        if settings.way is Way.SIZE:
+        if settings.way is RangeSource.SIZE:
             heights = [settings.heights.get(label, math.nan) for label in boxes.labels]
             return from_size(view, corners, heights, noise)
         assert context.measured is not None
@@ -308,7 +308,7 @@ class Locating:
         if isinstance(data, DepthPicture):
             return from_depth(view, corners, data, noise)
         assert context.to_level is not None
-        locate = from_scan if settings.way is Way.SCAN else from_cloud
+        locate = from_scan if settings.way is RangeSource.SCAN else from_cloud
         return locate(view, corners, context.to_level.apply(data), noise)
 
     def _find_view(self, context: _Context) -> CameraView:
@@ -333,7 +333,7 @@ class Locating:
             return
         if context.measured is None:
             context.measured = self._nearest(context.stamp_ns, patient)
-        if self._settings.way is Way.DEPTH:
+        if self._settings.way is RangeSource.DEPTH:
             self._check_registered(context, context.measured)
         elif context.to_level is None:
             context.to_level = self._then(context, context.measured)
@@ -390,7 +390,11 @@ class Locating:
         for name in BASE_FRAMES:
             for frame in above:
                 if is_named(frame, name):
-                    return self._on_ground(frame) if self._settings.way is Way.GROUND else frame
+                    return (
+                        self._on_ground(frame)
+                        if self._settings.way is RangeSource.GROUND
+                        else frame
+                    )
         raise NoTransformError(
             f'no frame base_footprint or base_link above {sensor}, only '
             f'{" -> ".join(reversed(above))} on {self.transforms.topics}: publish where the camera '

@@ -40,7 +40,7 @@ LOG_MAX = 100.0
 
 
 @dataclass(frozen=True, slots=True)
-class Motion:
+class MotionModel:
     """
     Parameters of object motion and position errors.
 
@@ -64,7 +64,7 @@ class Motion:
 
 
 @dataclass(slots=True)
-class Bodies:
+class BodyEstimates:
     """
     State estimates of objects, each at the time of its last detection.
 
@@ -80,28 +80,28 @@ class Bodies:
     moving: Floats
 
     @staticmethod
-    def none() -> Bodies:
+    def none() -> BodyEstimates:
         """Return an empty set of estimates."""
-        return Bodies(
+        return BodyEstimates(
             np.zeros(0), np.zeros((2, 0, STATE)), np.zeros((2, 0, STATE, STATE)), np.zeros(0)
         )
 
-    def take(self, which: Indices | NDArray[np.bool_]) -> Bodies:
+    def take(self, which: Indices | NDArray[np.bool_]) -> BodyEstimates:
         """Return the selected estimates."""
-        return Bodies(
+        return BodyEstimates(
             self.times[which], self.means[:, which], self.covariances[:, which], self.moving[which]
         )
 
-    def put(self, which: Indices, other: Bodies) -> None:
+    def put(self, which: Indices, other: BodyEstimates) -> None:
         """Replace the selected estimates."""
         self.times[which] = other.times
         self.means[:, which] = other.means
         self.covariances[:, which] = other.covariances
         self.moving[which] = other.moving
 
-    def joined(self, other: Bodies) -> Bodies:
+    def joined(self, other: BodyEstimates) -> BodyEstimates:
         """Return these estimates concatenated with others."""
-        return Bodies(
+        return BodyEstimates(
             np.concatenate((self.times, other.times)),
             np.concatenate((self.means, other.means), axis=1),
             np.concatenate((self.covariances, other.covariances), axis=1),
@@ -109,7 +109,9 @@ class Bodies:
         )
 
 
-def born(motion: Motion, time_s: float, positions: Floats, covariances: Floats) -> Bodies:
+def born(
+    motion: MotionModel, time_s: float, positions: Floats, covariances: Floats
+) -> BodyEstimates:
     """Return the initial estimates of newly detected objects."""
     count = len(positions)
     means = np.zeros((2, count, STATE))
@@ -123,7 +125,7 @@ def born(motion: Motion, time_s: float, positions: Floats, covariances: Floats) 
     for axis in range(3, 6):
         whole[MOVING, :, axis, axis] = motion.speed**2
     moving = motion.stops_s / (motion.moves_off_s + motion.stops_s)
-    return Bodies(np.full(count, time_s), means, whole, np.full(count, moving))
+    return BodyEstimates(np.full(count, time_s), means, whole, np.full(count, moving))
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,14 +140,14 @@ class Forecast:
     :param fresh: fraction of the persistent error that has changed since that detection.
     """
 
-    bodies: Bodies
+    bodies: BodyEstimates
     positions: Floats
     spread: Floats
     late: Floats
     fresh: Floats
 
 
-def forecast(motion: Motion, bodies: Bodies, time_s: float) -> Forecast:
+def forecast(motion: MotionModel, bodies: BodyEstimates, time_s: float) -> Forecast:
     """Return the forecast for a given time."""
     late = np.maximum(bodies.times - time_s, 0.0)
     fresh = 1.0 - np.exp(-2.0 * np.abs(bodies.times - time_s) / motion.lasting_s)
@@ -156,7 +158,7 @@ def forecast(motion: Motion, bodies: Bodies, time_s: float) -> Forecast:
 
 
 def likelihoods(
-    motion: Motion, expected: Forecast, things: Indices, positions: Floats, covariances: Floats
+    motion: MotionModel, expected: Forecast, things: Indices, positions: Floats, covariances: Floats
 ) -> tuple[Floats, Floats]:
     """
     Return how well each detection fits the corresponding object in `things`.
@@ -169,13 +171,13 @@ def likelihoods(
 
 
 def corrected(
-    motion: Motion,
+    motion: MotionModel,
     expected: Forecast,
     things: Indices,
     positions: Floats,
     covariances: Floats,
     log_density: Floats,
-) -> Bodies:
+) -> BodyEstimates:
     """
     Return the estimates updated with one detection each.
 
@@ -206,7 +208,7 @@ def likelier(moving: Floats, log_ratio: Floats) -> Floats:
     return _probable(moving / (moving + (1.0 - moving) * odds))
 
 
-def likeliest(bodies: Bodies) -> tuple[Floats, Floats]:
+def likeliest(bodies: BodyEstimates) -> tuple[Floats, Floats]:
     """
     Return the likelier model's position, velocity and covariance, [things, 6 (x 6)].
 
@@ -217,7 +219,7 @@ def likeliest(bodies: Bodies) -> tuple[Floats, Floats]:
     return bodies.means[model, things, :6], bodies.covariances[model, things, :6, :6]
 
 
-def predicted(motion: Motion, bodies: Bodies, time_s: float) -> Bodies:
+def predicted(motion: MotionModel, bodies: BodyEstimates, time_s: float) -> BodyEstimates:
     """Predict the states at a given time; objects detected later are unchanged."""
     steps = np.maximum(time_s - bodies.times, 0.0)
     bodies = _mixed(motion, bodies, steps)
@@ -236,10 +238,10 @@ def predicted(motion: Motion, bodies: Bodies, time_s: float) -> Bodies:
         covariances[MOVING, :, axis, 3 + axis] += both
         covariances[MOVING, :, 3 + axis, axis] += both
         covariances[MOVING, :, 3 + axis, 3 + axis] += variance * (1.0 - fade**2)
-    return Bodies(np.maximum(bodies.times, time_s), means, covariances, bodies.moving)
+    return BodyEstimates(np.maximum(bodies.times, time_s), means, covariances, bodies.moving)
 
 
-def _mixed(motion: Motion, bodies: Bodies, steps: Floats) -> Bodies:
+def _mixed(motion: MotionModel, bodies: BodyEstimates, steps: Floats) -> BodyEstimates:
     """Mix the two models to account for objects starting and stopping."""
     off, stop = 1.0 / motion.moves_off_s, 1.0 / motion.stops_s
     turned = (1.0 - np.exp(-(off + stop) * steps)) / (off + stop)
@@ -258,10 +260,10 @@ def _mixed(motion: Motion, bodies: Bodies, steps: Floats) -> Bodies:
     share = share[..., None]
     covariances = bodies.covariances + share * (covariances - bodies.covariances)
     covariances += share * (1.0 - share) * apart[..., :, None] * apart[..., None, :]
-    return Bodies(bodies.times, means, covariances, _probable(moving))
+    return BodyEstimates(bodies.times, means, covariances, _probable(moving))
 
 
-def _after(motion: Motion, states: Floats, fade: Floats, lasts: Floats) -> Floats:
+def _after(motion: MotionModel, states: Floats, fade: Floats, lasts: Floats) -> Floats:
     """Propagate states [2, things, 9, columns], decaying velocity and persistent error."""
     result = states.copy()
     fade, lasts = fade[:, None, None], lasts[:, None, None]
@@ -272,7 +274,7 @@ def _after(motion: Motion, states: Floats, fade: Floats, lasts: Floats) -> Float
     return result
 
 
-def _observed(motion: Motion, states: Floats, late: Floats) -> Floats:
+def _observed(motion: MotionModel, states: Floats, late: Floats) -> Floats:
     """Return the detections expected from states [2, things, 9, columns] `late` s ago."""
     late = late[:, None, None]
     lasts = np.exp(-late / motion.lasting_s)

@@ -48,7 +48,7 @@ FLOOR_M, FLOOR_SHARE = 0.02, 0.01
 
 
 @value
-class Reading:
+class DepthReading:
     """
     The near side of the object in a box.
 
@@ -70,7 +70,9 @@ def surroundings(box: Floats, error_px: float) -> Floats:
     return np.concatenate([box[:2] - margin, box[2:] + margin])
 
 
-def examine(samples: Samples, box: Floats, middle: float, focal: float, error_px: float) -> Reading:
+def examine(
+    samples: Samples, box: Floats, middle: float, focal: float, error_px: float
+) -> DepthReading:
     """
     Return the distance of the object in a box.
 
@@ -91,7 +93,7 @@ def examine(samples: Samples, box: Floats, middle: float, focal: float, error_px
     rivals = {each: w for each, w in weights.items() if w > RIVAL_MIN * weights[best]}
     variance = sum(w * (each - best) ** 2 for each, w in rivals.items())
     doubt = math.sqrt(variance / sum(rivals.values())) if rivals else 0.0
-    return Reading(best, doubt, scene.breadth(best), scene.hidden(best))
+    return DepthReading(best, doubt, scene.breadth(best), scene.hidden(best))
 
 
 class _Scene:

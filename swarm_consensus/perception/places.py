@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.perception.clouds import thinned
 from swarm_consensus.perception.errors import PerceptionError
-from swarm_consensus.perception.occlusion import Reading, examine, surroundings
+from swarm_consensus.perception.occlusion import DepthReading, examine, surroundings
 from swarm_consensus.perception.overlaps import Distances, Flags, Overlaps
 from swarm_consensus.perception.sighting import CameraView, Sighting
 from swarm_consensus.perception.surfaces import (
@@ -109,7 +109,7 @@ class Measure:
 # Maps a sighting and measured values to distances along `ahead`.
 Relation = Callable[[Sighting, Floats], Floats]
 # Maps a box index and the box to the near side of its object.
-Read = Callable[[int, Floats], Reading]
+Read = Callable[[int, Floats], DepthReading]
 
 
 def from_depth(
@@ -140,7 +140,7 @@ def from_depth(
     error_px = max(EDGE_DEVIATIONS * noise.box_px, 1.0 / scale[0])
     slopes = _slopes(view, boxes)
 
-    def read(number: int, box: Floats) -> Reading:
+    def read(number: int, box: Floats) -> DepthReading:
         found = samples_in(picture, surroundings(box, error_px) * scale)
         x, y = found.x / scale[0], found.y / scale[1]
         corner, across, up = slopes[number]
@@ -173,7 +173,7 @@ def _lidar_reader(view: CameraView, samples: Samples, distances: Distances, nois
     focal = view.camera.focal[0]
     error_px = EDGE_DEVIATIONS * math.hypot(noise.box_px, noise.camera_turn * focal)
 
-    def read(number: int, box: Floats) -> Reading:
+    def read(number: int, box: Floats) -> DepthReading:
         around = samples.within(surroundings(box, error_px))
         return examine(around, box, distances.of(number), focal, error_px)
 

@@ -31,10 +31,10 @@ from swarm_consensus.perception.labels import LabelTable
 from swarm_consensus.perception.motion import (
     MOVING,
     REST,
-    Bodies,
+    BodyEstimates,
     Forecast,
     Indices,
-    Motion,
+    MotionModel,
     born,
     corrected,
     forecast,
@@ -73,7 +73,7 @@ class TrackerSettings:
     :param ahead_max_s: how far a detection's stamp may be in the future.
     """
 
-    motion: Motion = field(default_factory=Motion)
+    motion: MotionModel = field(default_factory=MotionModel)
     detection_probability: float = 0.9
     false_density: float = 0.001
     new_density: float = 0.001
@@ -130,7 +130,7 @@ class Tracker:
 
     def _forget(self, now_ns: int) -> None:
         self._now_ns = self._origin_ns = now_ns
-        self._bodies = Bodies.none()
+        self._bodies = BodyEstimates.none()
         self._numbers = np.zeros(0, np.int64)
         self._first_ns = np.zeros(0, np.int64)
         self._last_ns = np.zeros(0, np.int64)

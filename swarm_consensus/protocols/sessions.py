@@ -36,7 +36,7 @@ OutcomeT = TypeVar('OutcomeT')
 SessionRow = tuple[str, int, int, int]
 
 
-class Admission(Enum):
+class SessionAdmission(Enum):
     """Decision on how to handle a command."""
 
     NEW = 'new'  # execute it, then record the outcome
@@ -44,8 +44,8 @@ class Admission(Enum):
     EXPIRED = 'expired'  # no longer known whether it was executed: reject it
 
 
-_NEW = (Admission.NEW, None)
-_EXPIRED = (Admission.EXPIRED, None)
+_NEW = (SessionAdmission.NEW, None)
+_EXPIRED = (SessionAdmission.EXPIRED, None)
 
 
 class _Session(Generic[OutcomeT]):
@@ -109,7 +109,7 @@ class Sessions(Generic[OutcomeT]):
 
     def admit(
         self, index: int, name: str, sequence: int, acked: int, base_index: int
-    ) -> tuple[Admission, OutcomeT | None]:
+    ) -> tuple[SessionAdmission, OutcomeT | None]:
         """
         Decide how to handle the command at log index `index`.
 
@@ -134,7 +134,7 @@ class Sessions(Generic[OutcomeT]):
             self._acknowledge(session, min(acked, sequence))
         outcome = session.outcomes.get(sequence)
         if outcome is not None:
-            return Admission.REPEATED, outcome
+            return SessionAdmission.REPEATED, outcome
         if sequence < session.floor or base_index < session.base_index:
             return _EXPIRED
         return _NEW

@@ -13,11 +13,11 @@ from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.recording.journal import JournalWriter
 from swarm_consensus.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
-from swarm_consensus.recording.values import ValueFormError, Values, name_of
+from swarm_consensus.recording.values import ValueFormError, Values
 from swarm_consensus.runtime.disk_wait import AttendedStorage
 from swarm_consensus.runtime.events import Input, Notice, Output
 from swarm_consensus.runtime.feature_table import INPUT_TYPES
-from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_PACKAGES
+from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage import Opened, Storage
@@ -28,25 +28,12 @@ FORMAT = 1
 SEED_BITS = 256
 
 
-def _former_names() -> dict[str, str]:
-    """Map the type names in recordings from earlier releases to the current names."""
-    earlier = {now: name for name, now in FORMER_NAMES.items()}
-    return {
-        f'runtime.{module}:{earlier.get(kind.__name__, kind.__name__)}': name_of(kind)
-        for kind in INPUT_TYPES
-        for module in ('events', 'mission_events')
-    }
-
-
 VALUES = Values(
-    *INPUT_TYPES,
-    *(Restored, Record, TrafficClass),
-    former=_former_names(),
-    former_packages=FORMER_PACKAGES,
+    *INPUT_TYPES, Restored, Record, TrafficClass, former=FORMER_NAMES | FORMER_QUALIFIED_NAMES
 )
 
 
-class Call(IntEnum):
+class RecordedCall(IntEnum):
     """The runtime method that was called; the numbers are stored in recordings."""
 
     BEGIN = 0
@@ -121,7 +108,7 @@ class RecordedRuntime:
             # The seed is too large for a msgpack integer.
             'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
         }
-        self._write(Call.BEGIN, lambda: begun)
+        self._write(RecordedCall.BEGIN, lambda: begun)
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
         """See RobotRuntime."""
@@ -130,7 +117,7 @@ class RecordedRuntime:
             outputs = self._runtime.step(inputs)
         finally:
             self._write(
-                Call.STEP,
+                RecordedCall.STEP,
                 lambda: [VALUES.plain(item) for item in inputs],
                 lambda: [repr(output) for output in outputs],
                 lambda: self._tape.slow,
@@ -152,18 +139,18 @@ class RecordedRuntime:
         self._runtime.flush()
         # Most flushes have nothing to record.
         if self._tape.sent or self._tape.times:
-            self._write(Call.FLUSH)
+            self._write(RecordedCall.FLUSH)
 
     def sleep_ns(self) -> int:
         """See RobotRuntime."""
         sleep_ns = self._runtime.sleep_ns()
-        self._write(Call.SLEEP)
+        self._write(RecordedCall.SLEEP)
         return sleep_ns
 
     def farewell(self) -> None:
         """See RobotRuntime."""
         self._runtime.farewell()
-        self._write(Call.FAREWELL)
+        self._write(RecordedCall.FAREWELL)
 
     def close(self) -> None:
         """See RobotRuntime."""
@@ -173,7 +160,7 @@ class RecordedRuntime:
             if self._journal is not None:
                 self._end()
 
-    def _write(self, call: Call, *more: Callable[[], Any]) -> None:
+    def _write(self, call: RecordedCall, *more: Callable[[], Any]) -> None:
         tape = self._tape
         if self._journal is not None:
             try:

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from random import Random
+import re
 from typing import Any
 
 from swarm_consensus.decision.types import Decision
@@ -14,7 +15,7 @@ from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft import Persist, Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.recording.journal import JournalDamaged, JournalError, read_journal
-from swarm_consensus.recording.recorder import FORMAT, VALUES, Call, Make
+from swarm_consensus.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.recording.tape import Sent, sent
 from swarm_consensus.recording.told import decision_in
 from swarm_consensus.recording.values import ValueFormError
@@ -27,6 +28,9 @@ from swarm_consensus.storage.port import Recovered
 from swarm_consensus.transport.frame import Frame
 
 SECOND = 1_000_000_000
+
+# A quoted string, which is kept, or the class name of a nested value or enum member.
+_NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?<=<)\w+""")
 
 
 @value
@@ -197,17 +201,17 @@ class _Calls:
         self.begun = _begun(path, self.first)
         self.number = 0
         self.seconds = 0.0
-        self._last = Call.BEGIN
+        self._last = RecordedCall.BEGIN
         self._damage = ''
 
-    def __iter__(self) -> Iterator[tuple[Call, Any]]:
+    def __iter__(self) -> Iterator[tuple[RecordedCall, Any]]:
         start_ns = self.first[1][0] if self.first[1] else 0
         try:
             for recorded in self._journal:
                 self.number += 1
                 with self.naming():
                     call, times, *_ = recorded
-                    self._last = Call(call)
+                    self._last = RecordedCall(call)
                     if times:
                         self.seconds = (times[-1] - start_ns) / SECOND
                 yield self._last, recorded
@@ -231,7 +235,7 @@ class _Calls:
             self.seconds,
             frames,
             tuple(decisions),
-            whole=self._last is Call.FAREWELL,
+            whole=self._last is RecordedCall.FAREWELL,
             divergence=None,
             damage=self._damage,
         )
@@ -264,20 +268,22 @@ def replay(path: Path, make: Callable[[Begun], Make]) -> Replayed:
         for call, recorded in calls:
             with calls.naming():
                 _, times, full, _, *more = recorded
-                inputs = [VALUES.value(item) for item in more[0]] if call is Call.STEP else []
+                inputs = (
+                    [VALUES.value(item) for item in more[0]] if call is RecordedCall.STEP else []
+                )
             # Recordings from earlier releases lack the list of slow writes.
             world.begin(times, full, more[2] if len(more) > 2 else ())
             outputs: list[Output] = []
-            if call is Call.STEP:
+            if call is RecordedCall.STEP:
                 outputs = runtime.step(inputs)
-            elif call is Call.FLUSH:
+            elif call is RecordedCall.FLUSH:
                 runtime.flush()
-            elif call is Call.SLEEP:
+            elif call is RecordedCall.SLEEP:
                 runtime.sleep_ns()
-            elif call is Call.FAREWELL:
+            elif call is RecordedCall.FAREWELL:
                 runtime.farewell()
             frames += len(world.sent)
-            if call is Call.STEP:
+            if call is RecordedCall.STEP:
                 _compare_outputs(more[1], outputs)
             _compare(world, recorded)
             pages += _object_pages(calls.begun, (*inputs, *outputs))
@@ -297,8 +303,8 @@ def _read(calls: _Calls) -> Replayed:
         with calls.naming():
             _, _, _, sent_frames, *more = recorded
             frames += len(sent_frames)
-            if call is Call.STEP:
-                decisions += filter(None, map(decision_in, map(_named_as_now, more[1])))
+            if call is RecordedCall.STEP:
+                decisions += filter(None, map(decision_in, more[1]))
     return replace(calls.result(frames, decisions), other_release=True)
 
 
@@ -314,7 +320,7 @@ def _object_pages(begun: Begun, values: Iterable[Input | Output]) -> Iterator[Ob
 def _begun(path: Path, first: Any) -> Begun:
     try:
         call, _, _, _, data = first
-        if call != Call.BEGIN or data['format'] != FORMAT:
+        if call != RecordedCall.BEGIN or data['format'] != FORMAT:
             raise JournalError(f'{path}: recorded in another format than {FORMAT}')
         return Begun(
             data['robot'],
@@ -338,7 +344,7 @@ def _begun(path: Path, first: Any) -> Begun:
 def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
     replayed = [repr(output) for output in outputs]
     for old, new in zip(recorded, replayed, strict=False):
-        if old != new and _named_as_now(old) != new:
+        if old != new and _comparable(old) != _comparable(new):
             raise _Other('tells', old, new)
     if len(recorded) > len(replayed):
         raise _Other('tells', recorded[len(replayed)], 'nothing more')
@@ -346,12 +352,12 @@ def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None
         raise _Other('tells', 'nothing more', replayed[len(recorded)])
 
 
-def _named_as_now(output: str) -> str:
-    """Update the type name and wording of a recorded output to the current ones."""
+def _comparable(output: str) -> str:
+    """Return an output with its current name and wording, and without nested class names."""
     for former, now in FORMER_TEXTS.items():
         output = output.replace(former, now)
     name, bracket, content = output.partition('(')
-    return FORMER_NAMES.get(name, name) + bracket + content
+    return FORMER_NAMES.get(name, name) + bracket + _NESTED_NAME.sub(r'\1', content)
 
 
 def _compare(world: _World, recorded: Any) -> None:

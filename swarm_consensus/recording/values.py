@@ -16,16 +16,10 @@ from typing import Any, get_args, get_type_hints
 _TYPE = '='
 _FIELDS = 'f'
 _SET = 'frozenset'
-_PACKAGE = 'swarm_consensus.'
 
 
 class ValueFormError(ValueError):
     """A value cannot be serialized or deserialized; the message gives the details."""
-
-
-def name_of(cls: type) -> str:
-    """Return the name of a type in recordings."""
-    return f'{cls.__module__.removeprefix(_PACKAGE)}:{cls.__qualname__}'
 
 
 def _reachable(roots: Iterable[Any]) -> dict[str, type]:
@@ -34,13 +28,12 @@ def _reachable(roots: Iterable[Any]) -> dict[str, type]:
     while edge:
         hint = edge.pop()
         edge += get_args(hint)
-        if not isinstance(hint, type) or name_of(hint) in found:
+        if not isinstance(hint, type) or found.get(hint.__name__) is hint:
             continue
-        if issubclass(hint, Enum):
-            found[name_of(hint)] = hint
-        elif is_dataclass(hint):
-            found[name_of(hint)] = hint
-            edge += get_type_hints(hint, include_extras=False).values()
+        if issubclass(hint, Enum) or is_dataclass(hint):
+            if found.setdefault(hint.__name__, hint) is not hint:
+                raise TypeError(f'two recorded types are named {hint.__name__}')
+            edge += get_type_hints(hint).values() if is_dataclass(hint) else ()
     return found
 
 
@@ -49,24 +42,13 @@ class Values:
     Serializer for the root types and all types reachable through their fields.
 
     :param roots: types and unions of types.
-    :param former: maps type names in earlier recordings to the current names.
-    :param former_packages: maps package names in earlier recordings to the current names.
+    :param former: the current name for each name that a type had in older recordings.
+    :ivar types: the known types. A recording stores the class name, so a class may move freely.
     """
 
-    def __init__(
-        self,
-        *roots: Any,
-        former: Mapping[str, str] = MappingProxyType({}),
-        former_packages: Mapping[str, str] = MappingProxyType({}),
-    ) -> None:
-        self._types = _reachable(roots)
-        moved = {
-            before + name.removeprefix(now): name
-            for before, now in former_packages.items()
-            for name in self._types
-            if name.startswith(now + '.')
-        }
-        self._former: Mapping[str, str] = {**former, **moved}
+    def __init__(self, *roots: Any, former: Mapping[str, str] = MappingProxyType({})) -> None:
+        self.types = _reachable(roots)
+        self._former = former
 
     def plain(self, value: Any) -> Any:
         """
@@ -81,12 +63,12 @@ class Values:
             return [self.plain(each) for each in value]
         if cls is frozenset:
             return {_TYPE: _SET, _FIELDS: [self.plain(each) for each in sorted(value)]}
-        if self._types.get(name_of(cls)) is not cls:
-            raise ValueFormError(f'{name_of(cls)} has no form in a recording')
+        if self.types.get(cls.__name__) is not cls:
+            raise ValueFormError(f'{cls.__name__} has no form in a recording')
         if isinstance(value, Enum):
-            return {_TYPE: name_of(cls), _FIELDS: value.value}
+            return {_TYPE: cls.__name__, _FIELDS: value.value}
         return {
-            _TYPE: name_of(cls),
+            _TYPE: cls.__name__,
             _FIELDS: [self.plain(getattr(value, field.name)) for field in fields(value)],
         }
 
@@ -105,7 +87,8 @@ class Values:
         name, content = data[_TYPE], data[_FIELDS]
         if name == _SET:
             return frozenset(self.value(content))
-        cls = self._types.get(self._former.get(name, name))
+        short = str(name).rpartition(':')[2]
+        cls = self.types.get(self._former.get(name) or self._former.get(short, short))
         if cls is None:
             raise ValueFormError(f'{name} is no type of a recording; another version made it')
         try:

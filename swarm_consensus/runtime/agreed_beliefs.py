@@ -17,7 +17,7 @@ LABELS_BYTES_MAX = BALLOT_OVERHEAD_BYTES // 2
 
 
 @value
-class Evidence:
+class OwnEvidence:
     """
     The newest belief of this robot.
 
@@ -36,7 +36,7 @@ class Evidence:
 
 
 @dataclass(slots=True)
-class Belief:
+class OwnBelief:
     """
     This robot's belief about a subject, and the outcome of its last epoch.
 
@@ -47,7 +47,7 @@ class Belief:
     :ivar met_until_ns: time until which `met` is proposed; after that it may be stale.
     """
 
-    evidence: Evidence
+    evidence: OwnEvidence
     tried: int = 0
     retry_ns: int = 0
     met: str = ''
@@ -65,19 +65,19 @@ class Beliefs:
     def __init__(self, subjects_max: int) -> None:
         self._subjects_max = subjects_max
         # Ordered from least to most recently updated.
-        self._by_subject: OrderedDict[str, Belief] = OrderedDict()
+        self._by_subject: OrderedDict[str, OwnBelief] = OrderedDict()
         self._numbers = 0
 
-    def get(self, subject: str) -> Belief | None:
+    def get(self, subject: str) -> OwnBelief | None:
         """Return this robot's belief about a subject."""
         return self._by_subject.get(subject)
 
-    def take(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> Belief:
+    def take(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> OwnBelief:
         """Store a newer belief and return the subject's updated entry."""
         self._numbers += 1
         labels_hash = belief.labels_hash or policy.labels_hash
-        evidence = Evidence(labels_hash, belief.log_likelihood, born_ns, self._numbers)
-        held = self._by_subject.setdefault(belief.subject, Belief(evidence))
+        evidence = OwnEvidence(labels_hash, belief.log_likelihood, born_ns, self._numbers)
+        held = self._by_subject.setdefault(belief.subject, OwnBelief(evidence))
         held.evidence = evidence
         self._by_subject.move_to_end(belief.subject)
         while len(self._by_subject) > self._subjects_max:

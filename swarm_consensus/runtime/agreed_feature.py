@@ -14,7 +14,12 @@ from typing import Any
 from swarm_consensus.decision.types import Level
 from swarm_consensus.protocols.agreement.agreement import Agreement
 from swarm_consensus.protocols.agreement.config import AgreementConfig
-from swarm_consensus.protocols.agreement.effects import KEPT_TYPES, Effects, Kept, Send
+from swarm_consensus.protocols.agreement.effects import (
+    KEPT_TYPES,
+    AgreementEffects,
+    AgreementSend,
+    Kept,
+)
 from swarm_consensus.protocols.agreement.messages import MESSAGE_TYPES, Message, Piece, Statement
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.runtime.accusations import Accusation, Accusations
@@ -134,7 +139,7 @@ class AgreedFeature(Feature):
         self._differing: dict[str, _Differing] = {}
         self._records: list[Record] = []
         self._tell: list[tuple[Accusation, tuple[str, ...]]] = []
-        self._held: Effects | None = None
+        self._held: AgreementEffects | None = None
         self._ticks = 0
         # Republish the decisions from before the reboot, which current subscribers have not
         # received.
@@ -316,10 +321,10 @@ class AgreedFeature(Feature):
                 self._said_ns = now_ns
             if effects is None and not self._records and not self._tell:
                 return
-            effects = effects or Effects()
+            effects = effects or AgreementEffects()
             if not self._write(effects, outputs):
                 return
-            sends: Iterable[Send] = effects.send
+            sends: Iterable[AgreementSend] = effects.send
             if self._sender.budgeted:
                 # A peer joins an epoch as soon as it learns of it, so send our input first.
                 sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
@@ -341,7 +346,7 @@ class AgreedFeature(Feature):
                 if proof is not None:
                     self._note_proof(self.accusations.accuse(proof, outputs))
 
-    def _write(self, effects: Effects, outputs: list[Output]) -> bool:
+    def _write(self, effects: AgreementEffects, outputs: list[Output]) -> bool:
         """Persist the pending records and return whether that succeeded."""
         records = [
             Record(key, None if kept is None else RECORDS.encode(kept))

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.rules import has_evidence, judge
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.runtime.agreed_outcomes import ballot_of
 from swarm_consensus.runtime.audit_events import Vote
 
@@ -27,7 +27,7 @@ class BallotJudge:
         self,
         robots: Sequence[str],
         weights: Sequence[float],
-        thresholds: Thresholds,
+        thresholds: QuorumSizes,
         value_bytes_max: int,
     ) -> None:
         self._robots = tuple(robots)
@@ -39,14 +39,14 @@ class BallotJudge:
         """Decode the ballot in an input, or return None if it is invalid."""
         return ballot_of(value, self._value_bytes_max)
 
-    def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> Outcome:
+    def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
         """Return the provisional outcome of some ballots, ignoring the quorum."""
         easy = replace(policy, quorum=1, confidence=0.0, support=1)
         return judge(easy, self._robots, self._weights, 0, False, dict(ballots), None, 1)
 
     def judged(
-        self, policy: Policy, ballots: dict[str, Ballot | None], before: Outcome, epoch: int
-    ) -> Outcome:
+        self, policy: Policy, ballots: dict[str, Ballot | None], before: EpochOutcome, epoch: int
+    ) -> EpochOutcome:
         """Return the outcome of an epoch."""
         thresholds = self._thresholds
         return judge(
@@ -69,7 +69,11 @@ class BallotJudge:
         ]
 
     def met(
-        self, policy: Policy, ballots: dict[str, Ballot | None], before: Outcome, outcome: Outcome
+        self,
+        policy: Policy,
+        ballots: dict[str, Ballot | None],
+        before: EpochOutcome,
+        outcome: EpochOutcome,
     ) -> str:
         """
         Return the label whose uncounted evidence met the policy, or '' if there is none.

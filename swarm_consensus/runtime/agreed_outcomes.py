@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.types import Status
 from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.transport.errors import MalformedError
@@ -34,7 +34,9 @@ def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | None:
     return ballot if len(ballot.value) <= value_bytes_max else None
 
 
-def within_bounds(outcome: Outcome, before: Outcome, value_bytes_max: int) -> Outcome:
+def within_bounds(
+    outcome: EpochOutcome, before: EpochOutcome, value_bytes_max: int
+) -> EpochOutcome:
     """
     Return the outcome, or an UNDECIDED one if a user's rule produced too large a value.
 
@@ -53,7 +55,7 @@ def within_bounds(outcome: Outcome, before: Outcome, value_bytes_max: int) -> Ou
     )
 
 
-def encode_outcome(outcome: Outcome, bytes_max: int) -> bytes:
+def encode_outcome(outcome: EpochOutcome, bytes_max: int) -> bytes:
     """Serialize an outcome; if it is too large, drop text, longest first."""
     data = b''
     for shorter in _shorter(outcome):
@@ -63,7 +65,7 @@ def encode_outcome(outcome: Outcome, bytes_max: int) -> bytes:
     raise AssertionError(f'an outcome of {len(data)} bytes, and {bytes_max} are allowed')
 
 
-def _shorter(outcome: Outcome) -> Iterator[Outcome]:
+def _shorter(outcome: EpochOutcome) -> Iterator[EpochOutcome]:
     yield outcome
     outcome = replace(
         outcome, requests=tuple([replace(end, reason='') for end in outcome.requests])

@@ -12,7 +12,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import replace
 
-from swarm_consensus.decision.ballots import Ballot, Outcome, answer, in_force
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome, answer, in_force
 from swarm_consensus.decision.types import ANY_REVISION, Decision, Level, Status, no_answer
 from swarm_consensus.runtime.agreed_outcomes import REQUEST_ID_BYTES_MAX
 from swarm_consensus.runtime.agreed_subject import AgreedSubject, Proposal, Read
@@ -105,7 +105,7 @@ class AgreedRequests:
         subject: str,
         agreed: AgreedSubject,
         request_id: str,
-        outcome: Outcome,
+        outcome: EpochOutcome,
         now_ns: int,
         retry_ns: int,
         outputs: list[Output],
@@ -134,7 +134,7 @@ class AgreedRequests:
         subject: str,
         agreed: AgreedSubject,
         request_id: str,
-        outcome: Outcome,
+        outcome: EpochOutcome,
         now_ns: int,
         outputs: list[Output],
     ) -> None:

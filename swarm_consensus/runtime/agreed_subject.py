@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.agreed_beliefs import Belief, Evidence
+from swarm_consensus.runtime.agreed_beliefs import OwnBelief, OwnEvidence
 from swarm_consensus.runtime.subject_events import DecisionReadRequest, ProposeRequest
 
 
@@ -79,7 +79,7 @@ class AgreedSubject:
     """
 
     policy: Policy
-    belief: Belief | None = None
+    belief: OwnBelief | None = None
     first_ns: int | None = None
     proposals: dict[str, Proposal] = field(default_factory=dict)
     reads: list[Read] = field(default_factory=list)
@@ -99,7 +99,7 @@ class AgreedSubject:
 
     # -- ballots -----------------------------------------------------------------------------------
 
-    def fresh(self, now_ns: int, outcome: Outcome) -> Evidence | None:
+    def fresh(self, now_ns: int, outcome: EpochOutcome) -> OwnEvidence | None:
         """Return the currently valid evidence, if any."""
         limit_ns = self.policy.evidence_age_max_ns
         if self.belief is None or is_final(self.policy, outcome):
@@ -116,7 +116,7 @@ class AgreedSubject:
         waiting = [proposal for proposal in self.proposals.values() if not proposal.epoch]
         return min(waiting, key=lambda proposal: proposal.due_ns, default=None)
 
-    def wants_epoch(self, now_ns: int, outcome: Outcome, has_quorum: bool) -> bool:
+    def wants_epoch(self, now_ns: int, outcome: EpochOutcome, has_quorum: bool) -> bool:
         """
         Return whether this robot has input that is not in an epoch yet.
 
@@ -142,13 +142,13 @@ class AgreedSubject:
         belief = self.belief
         return belief.met if belief is not None and now_ns < belief.met_until_ns else ''
 
-    def confirms(self, outcome: Outcome) -> bool:
+    def confirms(self, outcome: EpochOutcome) -> bool:
         """Return whether the evidence only confirms the current, already firm decision."""
         if self.belief is None or outcome.decided_status is not Status.DECIDED:
             return False
         return self.policy.labels[self.belief.evidence.best] == outcome.choice
 
-    def ballot(self, now_ns: int, outcome: Outcome) -> tuple[Ballot, OwnBallot]:
+    def ballot(self, now_ns: int, outcome: EpochOutcome) -> tuple[Ballot, OwnBallot]:
         """Build this robot's next ballot, possibly empty, and its tracking record."""
         evidence = self.fresh(now_ns, outcome)
         # A proposal awaiting a retry is piggybacked on any ballot.
@@ -180,6 +180,6 @@ class AgreedSubject:
         self.reason = ''
 
 
-def is_final(policy: Policy, outcome: Outcome) -> bool:
+def is_final(policy: Policy, outcome: EpochOutcome) -> bool:
     """Return whether evidence can no longer change the decision after an epoch."""
     return outcome.decided_status is Status.DECIDED and not policy.revise

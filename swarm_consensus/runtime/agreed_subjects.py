@@ -17,10 +17,10 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.decision.ballots import Ballot, Outcome, in_force
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome, in_force
 from swarm_consensus.decision.policy import Policies, Policy
 from swarm_consensus.decision.rule_names import MIDDLES, is_entry_point
-from swarm_consensus.decision.subjects import EvidenceResult, View
+from swarm_consensus.decision.subjects import EvidenceResult, RoundView
 from swarm_consensus.decision.types import Decision, Level, Status, no_answer
 from swarm_consensus.protocols.agreement.agreement import Agreement
 from swarm_consensus.protocols.agreement.effects import CaughtUp, Decided
@@ -41,7 +41,7 @@ from swarm_consensus.runtime.subject_events import (
 from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
 from swarm_consensus.transport.errors import MalformedError
 
-_NOTHING = Outcome(epoch=0)
+_NOTHING = EpochOutcome(epoch=0)
 
 # Size of an epoch's first frames, excluding the value.
 BEGIN_BYTES = 1_000
@@ -73,7 +73,7 @@ class AgreedSubjects:
         self._sight = deciding.sight
         self._trail = deciding.trail
         self._subjects: dict[str, AgreedSubject] = {}
-        self._outcomes: dict[str, Outcome] = {}
+        self._outcomes: dict[str, EpochOutcome] = {}
         self._beliefs = Beliefs(config.subjects_open_max)
         self._requests = AgreedRequests(config.robot, session)
         # Subjects that have changed since they were last evaluated.
@@ -131,7 +131,7 @@ class AgreedSubjects:
             f'{"lying" if thresholds.lies else "down"}'
         )
 
-    def view(self, subject: str, now_ns: int) -> View:
+    def view(self, subject: str, now_ns: int) -> RoundView:
         """Summarize the inputs received so far, for display only."""
         policy = self._policies.find(subject)
         agreed = self._subjects.get(subject)
@@ -147,9 +147,9 @@ class AgreedSubjects:
                     labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
                 )
         if policy is None or not ballots:
-            return View((), '', 0.0)
+            return RoundView((), '', 0.0)
         outcome = self._judge.leading(policy, ballots)
-        return View(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
+        return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
 
     # -- inputs ------------------------------------------------------------------------------------
 
@@ -256,7 +256,9 @@ class AgreedSubjects:
             if agreed.idle:
                 del self._subjects[subject]
 
-    def _join(self, subject: str, agreed: AgreedSubject, outcome: Outcome, now_ns: int) -> None:
+    def _join(
+        self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome, now_ns: int
+    ) -> None:
         """Submit our input to the epochs that peers have started."""
         for epoch, at_ns in tuple(agreed.opened.items()):
             if not self._agreement.lacks_input(subject, epoch):
@@ -277,7 +279,7 @@ class AgreedSubjects:
         return 0 if (policy.support or thresholds.honest) == 1 else policy.settle_ns
 
     def _put(
-        self, subject: str, agreed: AgreedSubject, epoch: int, outcome: Outcome, now_ns: int
+        self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
         ballot, mine = agreed.ballot(now_ns, outcome)
         self._agreement.propose(subject, epoch, BALLOTS.encode(ballot))
@@ -291,7 +293,7 @@ class AgreedSubjects:
         self,
         subject: str,
         agreed: AgreedSubject,
-        outcome: Outcome,
+        outcome: EpochOutcome,
         now_ns: int,
         alive: Collection[str],
         outputs: list[Output],
@@ -392,7 +394,7 @@ class AgreedSubjects:
         self,
         subject: str,
         agreed: AgreedSubject,
-        outcome: Outcome,
+        outcome: EpochOutcome,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -405,7 +407,12 @@ class AgreedSubjects:
             del agreed.opened[old]
 
     def _apply(
-        self, subject: str, outcome: Outcome, included: bool, now_ns: int, outputs: list[Output]
+        self,
+        subject: str,
+        outcome: EpochOutcome,
+        included: bool,
+        now_ns: int,
+        outputs: list[Output],
     ) -> None:
         before = self._outcomes.get(subject, _NOTHING)
         self._outcomes[subject] = outcome
@@ -446,7 +453,7 @@ class AgreedSubjects:
         return replace(decision, latency_s=max(0, latency_ns) * 1e-9)
 
     def _round_ended(
-        self, agreed: AgreedSubject, outcome: Outcome, counted: bool, now_ns: int
+        self, agreed: AgreedSubject, outcome: EpochOutcome, counted: bool, now_ns: int
     ) -> None:
         belief = agreed.belief
         if counted and belief is not None:

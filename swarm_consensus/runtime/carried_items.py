@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarm_consensus.protocols.fusion.messages import Item
+from swarm_consensus.protocols.fusion.messages import RelayItem
 
 # No subject name starts with this prefix, so evidence is never mistaken for a feature item.
 MARK = '@'
 # Callback that returns whether it accepted an item.
-Taker = Callable[[Item], bool]
+Taker = Callable[[RelayItem], bool]
 
 
 class CarriedItems:

@@ -41,7 +41,7 @@ _ABOUT: dict[type[Any], Callable[[Any], object]] = {
     agreement.StandingsWanted: lambda message: message.after,
     agreement.Standings: lambda message: message.after,
     Accusation: lambda message: message.first.sender,
-    crdt.Digest: lambda message: (),
+    crdt.StateDigest: lambda message: (),
     crdt.Pull: lambda message: (),
 }  # fmt: skip
 

@@ -15,13 +15,13 @@ from dataclasses import dataclass
 
 from swarm_consensus.decision.policy import Policies, Policy
 from swarm_consensus.decision.replicated import ReplicatedState
-from swarm_consensus.decision.subjects import EvidenceResult, Fused, Subjects, View
+from swarm_consensus.decision.subjects import EvidenceResult, Fused, RoundView, Subjects
 from swarm_consensus.decision.types import (
     Command,
-    Contribution,
     Decision,
     Gossip,
     Level,
+    RobotEvidence,
     Status,
     Verdict,
     no_answer,
@@ -31,7 +31,7 @@ from swarm_consensus.runtime.audit_events import Vote
 from swarm_consensus.runtime.audit_trail import AuditTrail
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.request_ids import RequestIds
-from swarm_consensus.runtime.sight import Sight, evidence_of
+from swarm_consensus.runtime.sight import BeliefHealth, evidence_of
 
 SUBJECT_CHARACTERS_MAX = 256
 # A fused answer is republished when its confidence has changed by this much.
@@ -83,7 +83,7 @@ class DecisionCoordinator:
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
         self.partial = False
-        self.sight = Sight(config)
+        self.sight = BeliefHealth(config)
         self.trail = AuditTrail(state.missions)
 
     # -- evidence ---------------------------------------------------------------------------
@@ -95,7 +95,7 @@ class DecisionCoordinator:
         log_likelihood: tuple[float, ...],
         age_ns: int,
         now_ns: int,
-    ) -> Contribution | None:
+    ) -> RobotEvidence | None:
         """Process a local belief; return the contribution to broadcast if it is accepted."""
         policy = self._subjects.policy(subject)
         if policy is None:
@@ -106,7 +106,7 @@ class DecisionCoordinator:
             self.dropped['SUBJECT_TOO_LONG'] += 1
             return None
         self._sequence += 1
-        contribution = Contribution(
+        contribution = RobotEvidence(
             robot=self._config.robot,
             incarnation=self._incarnation,
             sequence=self._sequence,
@@ -120,7 +120,7 @@ class DecisionCoordinator:
             return None
         return contribution
 
-    def offer(self, contribution: Contribution, now_ns: int) -> EvidenceResult:
+    def offer(self, contribution: RobotEvidence, now_ns: int) -> EvidenceResult:
         """Process evidence from any robot."""
         if self.level(contribution.subject) is Level.AGREED:
             # At level AGREED, evidence is sent only in ballots, so all robots count the same
@@ -156,7 +156,7 @@ class DecisionCoordinator:
         elif self._subjects.open_for(subject, now_ns - fused.oldest_ns):
             self._given[subject] = fused
 
-    def evidence(self, subject: str, now_ns: int) -> tuple[Contribution, int] | None:
+    def evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
         """Return this robot's unexpired evidence on a subject and its age in ns."""
         return self._subjects.evidence(subject, self._config.robot, now_ns)
 
@@ -194,7 +194,7 @@ class DecisionCoordinator:
         """Return the names of the open subjects."""
         return self._subjects.open
 
-    def view(self, subject: str, now_ns: int) -> View:
+    def view(self, subject: str, now_ns: int) -> RoundView:
         """Return a summary of the current evidence on a subject."""
         return self._subjects.view(subject, now_ns, self._given.get(subject))
 

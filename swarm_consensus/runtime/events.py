@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.protocols.gossip.swim.messages import State
+from swarm_consensus.protocols.gossip.swim.messages import MemberState
 from swarm_consensus.protocols.keyvalue import WatchEnded
 from swarm_consensus.protocols.raft import Role
 from swarm_consensus.protocols.values import value
@@ -72,7 +72,7 @@ class Peer:
     silence_ns: int
     incarnation: int
     match_index: int
-    state: State | None = None
+    state: MemberState | None = None
     guest: bool = False
 
 

@@ -11,14 +11,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.decision.subjects import EvidenceResult
-from swarm_consensus.decision.types import Contribution, Gossip, Level
+from swarm_consensus.decision.types import Gossip, Level, RobotEvidence
 from swarm_consensus.protocols.fusion.messages import (
     BODY_BYTES_MAX,
     MESSAGE_TYPES,
     Estimate,
-    Item,
     Items,
     Message,
+    RelayItem,
     Shares,
 )
 from swarm_consensus.protocols.fusion.relay import FOR_EVER, KNOWN, REFUSED, Relay
@@ -47,13 +47,13 @@ FAR_FACTOR = 2
 # Messages that several robots could send are spread over 1/SPREAD_SHARE of the hello interval.
 SPREAD_SHARE = 5
 
-EVIDENCE_MESSAGES = (*MESSAGE_TYPES, Contribution)
+EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence)
 
 
 @value
 class Evidence:
     """
-    Body of an item about a subject; the fields are as in `Contribution`.
+    Body of an item about a subject; the fields are as in `RobotEvidence`.
 
     :param age_us: age of the evidence when it left its origin.
     """
@@ -150,7 +150,7 @@ class EvidenceExchange(Feature):
         ticks = hello_ticks(self._config, resend_ns)
         self._relay.hello_ticks = self._averages.round_ticks = self._robusts.round_ticks = ticks
 
-    def put(self, contribution: Contribution) -> None:
+    def put(self, contribution: RobotEvidence) -> None:
         """Broadcast a belief that this robot has already accepted locally."""
         self._stirred = True
         policy = self._deciding.policy(contribution.subject)
@@ -166,7 +166,7 @@ class EvidenceExchange(Feature):
     def receive(
         self,
         receipt: Receipt[object],
-        message: Message | Contribution,
+        message: Message | RobotEvidence,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -182,7 +182,7 @@ class EvidenceExchange(Feature):
         if isinstance(message, Estimate):
             self._robusts.receive(sender, message)
             return
-        if not isinstance(message, Contribution):
+        if not isinstance(message, RobotEvidence):
             self._relay.receive(sender, message)
             return
         # A bare contribution is unsigned, so it is accepted only from its origin.
@@ -275,7 +275,7 @@ class EvidenceExchange(Feature):
             self._touched.update(fusion.step(now_ns))
         for topic, body in self._carried.take().items():
             self._sequence += 1
-            item = Item(self._config.robot, self._incarnation, self._sequence, topic, body)
+            item = RelayItem(self._config.robot, self._incarnation, self._sequence, topic, body)
             self._relay.put(self._signed(item))
         hearing = self._robusts.hearing() if self._robusts.used and not self._config.guest else None
         if hearing is not None:
@@ -298,7 +298,7 @@ class EvidenceExchange(Feature):
             return True
         return self._robusts.used if topic == HEARS_TOPIC else self._deciding.wants(topic)
 
-    def _admit(self, item: Item) -> int:
+    def _admit(self, item: RelayItem) -> int:
         taker = self._carried.taker(item.topic)
         if taker is not None:
             return FOR_EVER if taker(item) else KNOWN
@@ -318,7 +318,7 @@ class EvidenceExchange(Feature):
         if policy is not None and policy.gossip is Gossip.AVERAGING:
             self._deciding.dropped['NOT_EXACT'] += 1
             return REFUSED
-        contribution = Contribution(
+        contribution = RobotEvidence(
             robot=item.origin,
             incarnation=item.incarnation,
             sequence=item.sequence,
@@ -335,21 +335,21 @@ class EvidenceExchange(Feature):
             return self._life(contribution)
         return REFUSED if outcome in _OF_NO_USE else KNOWN
 
-    def _vouch(self, item: Item) -> bool:
+    def _vouch(self, item: RelayItem) -> bool:
         return self._verifier is None or self._verifier.signed_item(self._swarm, item)
 
-    def _life(self, contribution: Contribution) -> int:
+    def _life(self, contribution: RobotEvidence) -> int:
         policy = self._deciding.policy(contribution.subject)
         if policy is None or not policy.evidence_age_max_ns:
             return FOR_EVER
         left_ns = policy.evidence_age_max_ns - contribution.age_us * 1000
         return max(1, -(-left_ns // self._config.tick_ns))
 
-    def _signed(self, item: Item) -> Item:
+    def _signed(self, item: RelayItem) -> RelayItem:
         if self._signer is None:
             return item
         signature = self._signer.sign_item(self._swarm, item)
-        return Item(
+        return RelayItem(
             item.origin,
             item.incarnation,
             item.sequence,
@@ -360,7 +360,7 @@ class EvidenceExchange(Feature):
         )
 
 
-def _item(contribution: Contribution) -> Item:
+def _item(contribution: RobotEvidence) -> RelayItem:
     """Convert a contribution to a relay item."""
     body = Evidence(
         contribution.labels_hash,
@@ -368,7 +368,7 @@ def _item(contribution: Contribution) -> Item:
         contribution.weight,
         contribution.age_us,
     )
-    return Item(
+    return RelayItem(
         contribution.robot,
         contribution.incarnation,
         contribution.sequence,

@@ -10,8 +10,8 @@ losses.
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Level
-from swarm_consensus.protocols.fusion.effects import Send
-from swarm_consensus.protocols.fusion.messages import Hello, Item, Items
+from swarm_consensus.protocols.fusion.effects import FusionSend
+from swarm_consensus.protocols.fusion.messages import Hello, Items, RelayItem
 from swarm_consensus.protocols.fusion.relay import Relay
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.features import NEVER
@@ -51,7 +51,7 @@ class EvidenceRoutes:
         committed = policy is not None and policy.level is Level.COMMITTED
         return committed and self._core.carried.taker(topic) is None
 
-    def send(self, send: Send) -> None:
+    def send(self, send: FusionSend) -> None:
         """Queue a message of the relay."""
         message, sender, relay = send.message, self._sender, self._relay
         if isinstance(message, Hello) and not (send.to or self._needs_range):
@@ -70,7 +70,7 @@ class EvidenceRoutes:
         else:
             sender.gossip(message, send.key)
 
-    def forward(self, item: Item, sender: str) -> None:
+    def forward(self, item: RelayItem, sender: str) -> None:
         """Forward a peer's new evidence to the voters, which the peer may not reach."""
         voters = self._core.raft.membership.voters
         if self._relay.for_voters and self._for_voters(item.topic) and sender not in voters:
@@ -111,7 +111,7 @@ class EvidenceRoutes:
                 self._sender.offer(relay.vector(topic), (core.raft.leader,), f'pull {topic}')
         self._pulls = pulls
 
-    def _to_voters(self, item: Item) -> None:
+    def _to_voters(self, item: RelayItem) -> None:
         raft = self._core.raft
         to = set(raft.membership.voters)
         if not raft.has_quorum:

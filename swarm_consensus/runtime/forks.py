@@ -7,7 +7,7 @@ The robots cannot tell which data is right, so each keeps its own and the operat
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft import Contradiction, RaftStatus
+from swarm_consensus.protocols.raft import LogConflict, RaftStatus
 from swarm_consensus.runtime.events import Notice, Output
 
 WHAT_TO_DO = (
@@ -23,7 +23,7 @@ class ForkNotices:
     def __init__(self) -> None:
         self._told: set[str] = set()
 
-    def news(self, contradictions: tuple[Contradiction, ...]) -> bool:
+    def news(self, contradictions: tuple[LogConflict, ...]) -> bool:
         """Return whether there is an unreported contradiction."""
         return any(each.robot not in self._told for each in contradictions)
 
@@ -35,7 +35,7 @@ class ForkNotices:
                 outputs.append(Notice(_text(each), error=True))
 
 
-def _text(found: Contradiction) -> str:
+def _text(found: LogConflict) -> str:
     if found.other_term:
         here = f'of term {found.term}' if found.term else 'missing'
         what = f'entry {found.index} is {here} here and of term {found.other_term} there'

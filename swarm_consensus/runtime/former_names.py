@@ -30,6 +30,7 @@ FORMER_NAMES = {
     'ReadAsked': 'DecisionReadRequest',
     'SharedAnswered': 'SharedResponse',
     'SharedAsked': 'SharedRequest',
+    'SharedEvent': 'SharedKeyChange',
     'SharedReadAnswered': 'SharedReadResponse',
     'SharedReadAsked': 'SharedReadRequest',
     'SharedTold': 'SharedNotification',
@@ -49,8 +50,13 @@ FORMER_NAMES = {
     'WorkerTold': 'WorkerUpdate',
 }
 
-# Former names of the packages that define the types used in requests.
-FORMER_PACKAGES = {'protocols.parameters': 'protocols.model_exchange'}
+# Older recordings prefix a name with its module. These names were ambiguous without it.
+FORMER_QUALIFIED_NAMES = {
+    'protocols.missions.operations:Begin': 'BeginMission',
+    'protocols.missions.operations:Cancel': 'CancelMission',
+    'protocols.missions.operations:Forget': 'ForgetMission',
+    'protocols.crdt.operations:Operation': 'SharedOperation',
+}
 
 # Modules searched for the feature requests and responses imported from runtime/events.py.
 EVENT_MODULES = (

@@ -10,7 +10,7 @@ from random import Random
 from typing import ClassVar, Generic, Protocol, TypeVar
 
 from swarm_consensus.decision.types import Gossip
-from swarm_consensus.protocols.fusion.effects import Effects
+from swarm_consensus.protocols.fusion.effects import FusionEffects
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
@@ -27,11 +27,11 @@ class Machine(Protocol):
     def idle_ticks(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
 
-    def take_effects(self) -> Effects | None:
+    def take_effects(self) -> FusionEffects | None:
         """Return the messages to send now."""
 
 
-class Work(Protocol):
+class SubjectState(Protocol):
     """State kept for one subject."""
 
     @property
@@ -39,7 +39,7 @@ class Work(Protocol):
         """Return the subject's protocol."""
 
 
-WorkT = TypeVar('WorkT', bound=Work)
+WorkT = TypeVar('WorkT', bound=SubjectState)
 
 
 def ticks(config: RuntimeConfig, time_ns: int) -> int:
@@ -98,9 +98,9 @@ class FusedSubjects(Generic[WorkT]):
         """Contribute this robot's current beliefs and return the updated subjects."""
         raise NotImplementedError
 
-    def take_effects(self) -> list[Effects | None]:
+    def take_effects(self) -> list[FusionEffects | None]:
         """Return the messages to send now."""
-        found: list[Effects | None] = []
+        found: list[FusionEffects | None] = []
         for each in self._works.values():
             found.append(each.protocol.take_effects())
             if each.protocol.dropped:

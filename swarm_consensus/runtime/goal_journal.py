@@ -16,7 +16,7 @@ from typing import Protocol
 from swarm_consensus.runtime.mission_events import OrphanGoals
 
 
-class Files(Protocol):
+class JournalFiles(Protocol):
     """A directory in which `create` is atomic and durable. Each call may raise OSError."""
 
     def names(self) -> list[str]: ...
@@ -33,7 +33,7 @@ class GoalJournal:
     :raises OSError: if the files cannot be read.
     """
 
-    def __init__(self, files: Files, put: Callable[[OrphanGoals], object]) -> None:
+    def __init__(self, files: JournalFiles, put: Callable[[OrphanGoals], object]) -> None:
         self._files, self._put = files, put
         self._lock = threading.Lock()
         self._actions = {

@@ -12,7 +12,12 @@ from random import Random
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
 from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.protocols.gossip.swim.messages import MESSAGE_TYPES, Gossip, Message, State
+from swarm_consensus.protocols.gossip.swim.messages import (
+    MESSAGE_TYPES,
+    MemberGossip,
+    MemberState,
+    Message,
+)
 from swarm_consensus.protocols.gossip.swim.swim import MemberView, Swim
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Notice, Output
@@ -171,7 +176,7 @@ class MembershipService:
         self._due = self._swim.idle_ticks()
         for send in effects.send:
             sender.offer(send.message, send.to)
-            if isinstance(send.message, Gossip):
+            if isinstance(send.message, MemberGossip):
                 overlay.spend(send.to, len(send.message.claims), now_ns)
         for event in effects.events:
             self._tell(event, outputs)
@@ -182,9 +187,13 @@ class MembershipService:
         if self._swim.changes != self._changes:
             self._changes = self._swim.changes
             states = {member.robot: member.state for member in self._swim.members()}
-            self._members.certain = frozenset(r for r, s in states.items() if s is State.ALIVE)
-            self._members.suspects = frozenset(r for r, s in states.items() if s is State.SUSPECT)
-            self._members.left = frozenset(r for r, s in states.items() if s is State.LEFT)
+            self._members.certain = frozenset(
+                r for r, s in states.items() if s is MemberState.ALIVE
+            )
+            self._members.suspects = frozenset(
+                r for r, s in states.items() if s is MemberState.SUSPECT
+            )
+            self._members.left = frozenset(r for r, s in states.items() if s is MemberState.LEFT)
 
     def leave(self, sender: Sender) -> None:
         """Announce that this robot is leaving."""

@@ -34,11 +34,17 @@ from swarm_consensus.runtime.wire import FORMATS, NAMED_ONLY
 from swarm_consensus.transport.codec import Unknown
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameHeader, TrafficClass
-from swarm_consensus.transport.guard import NAME_CHARACTERS_MAX, Contact, Guard, Receipt, Verdict
+from swarm_consensus.transport.guard import (
+    NAME_CHARACTERS_MAX,
+    Contact,
+    FrameVerdict,
+    Guard,
+    Receipt,
+)
 
 _NAMED_ONLY = NAMED_ONLY | {Presence}
 # Enum member lookup is slow, and this code runs for every frame.
-_ACCEPTED, _NOT_FOR_US, _REBOOTED = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.REBOOTED
+_ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
 _SAME = Contact.SAME
 # Arguments: the guard's receipt for the frame, the message, the time in ns, the outputs.
 Handler = Callable[[Receipt[object], Any, int, list[Output]], None]
@@ -169,9 +175,9 @@ class MessageDispatcher:
                     self._remind(frame)
                     self._members.probe_heard(header, now_ns)
             return is_probe
-        if receipt.verdict is Verdict.IMPOSTOR:
+        if receipt.verdict is FrameVerdict.IMPOSTOR:
             self._impostor(frame, receipt, now_ns, outputs)
-        elif receipt.verdict is Verdict.STRANGER:
+        elif receipt.verdict is FrameVerdict.STRANGER:
             self._stranger(header.sender, now_ns)
         return True
 

@@ -35,9 +35,9 @@ from swarm_consensus.protocols.missions.bounds import (
 from swarm_consensus.protocols.missions.operations import (
     PAUSE_FORMAT,
     Attempt,
+    AttemptHeartbeat,
     EndActivity,
     EndKind,
-    Heartbeat,
     StartActivity,
 )
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
@@ -317,7 +317,7 @@ class ActivityHost:
             heartbeat_ns = activity.scheduled.heartbeat_ms * MILLISECOND
             running.beat_ns = now_ns + min(BEAT_NS, heartbeat_ns // BEATS_A_HEARTBEAT or BEAT_NS)
             beat, running.beat = running.beat, None
-            operation = Heartbeat(_attempt(key), self._robot, key.lease, beat)
+            operation = AttemptHeartbeat(_attempt(key), self._robot, key.lease, beat)
             self._proposals.propose(MISSIONS, operation, ended)
 
     def begun(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:

@@ -5,11 +5,17 @@ from __future__ import annotations
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.missions import MissionResult
 from swarm_consensus.protocols.missions.events import MissionStatus, Recorded
-from swarm_consensus.protocols.missions.operations import Begin, Cancel, EndKind, Forget, Signal
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    CancelMission,
+    EndKind,
+    ForgetMission,
+    Signal,
+)
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
-UserOperation = Begin | Signal | Cancel | Forget
+UserOperation = BeginMission | Signal | CancelMission | ForgetMission
 
 
 @value

@@ -29,7 +29,7 @@ from swarm_consensus.protocols.missions.events import (
     MissionStatus,
     event_bytes,
 )
-from swarm_consensus.protocols.missions.operations import Append, Claim, Halt
+from swarm_consensus.protocols.missions.operations import AppendCommands, ClaimMission, Halt
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
@@ -282,7 +282,7 @@ class MissionFeature(Feature):
             self._free_ns.pop(mission, None)
             self._unfinished[mission] = None
 
-        claim = Claim(mission, row.epoch, self._robot, lease, code.fingerprint)
+        claim = ClaimMission(mission, row.epoch, self._robot, lease, code.fingerprint)
         self._proposals.propose(MISSIONS, claim, ended)
 
     def _work_on(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
@@ -338,7 +338,7 @@ class MissionFeature(Feature):
                 and self._activities.may_start(event.name, now_ns)
             ):
                 begun.append(event.number)
-        append = Append(
+        append = AppendCommands(
             row.mission,
             row.epoch,
             local.interpreter.commands,
@@ -360,7 +360,7 @@ class MissionFeature(Feature):
         self,
         mission: str,
         local: _Local,
-        operation: Append | Halt,
+        operation: AppendCommands | Halt,
         now_ns: int,
         begun: Sequence[ActivityKey] = (),
     ) -> None:

@@ -16,7 +16,7 @@ from swarm_consensus.protocols.missions.events import (
     MissionFailed,
     MissionStatus,
 )
-from swarm_consensus.protocols.missions.operations import Begin, Operation
+from swarm_consensus.protocols.missions.operations import BeginMission, Operation
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.log_members import LogMembers
@@ -121,7 +121,7 @@ class MissionRequests:
         self, request: MissionRequest, lease: int, now_ns: int, outputs: list[Output]
     ) -> None:
         operation = request.operation
-        if isinstance(operation, Begin) and lease and self._registry.mission(operation.name):
+        if isinstance(operation, BeginMission) and lease and self._registry.mission(operation.name):
             operation = replace(operation, robot=self._config.robot, lease=lease)
             request = replace(request, operation=operation)
         self._proposals.request(MISSIONS, request, now_ns, outputs)

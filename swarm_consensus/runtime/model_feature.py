@@ -17,17 +17,17 @@ from swarm_consensus.protocols.model_exchange.contributions import manifest_from
 from swarm_consensus.protocols.model_exchange.effects import Arrived
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.model_exchange.exchange import (
-    Applied,
+    ContributionApplied,
     Effect,
     Exchange,
     ExchangeConfig,
-    Forget,
+    ForgetBlob,
     Make,
     Ready,
     Want,
 )
 from swarm_consensus.protocols.model_exchange.messages import Chunk
-from swarm_consensus.protocols.model_exchange.transfer import Transfer, TransferConfig
+from swarm_consensus.protocols.model_exchange.transfer import BlobTransfer, TransferConfig
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
@@ -108,7 +108,7 @@ class ModelFeature(Feature):
         self._ticks = 0
         self._report_ns = 0
         self._no_room = 0
-        self._transfer = Transfer(
+        self._transfer = BlobTransfer(
             TransferConfig(
                 answer_ticks=max(1, ANSWER_NS // config.tick_ns),
                 lacking_ticks=max(1, 2 * ANSWER_NS // config.tick_ns),
@@ -347,7 +347,7 @@ class ModelFeature(Feature):
             sources = [each for each in effect.sources if each != self._config.robot]
             if not self._transfer.want(effect.blob, sources):
                 outputs.append(Notice(f'model {name}: too much to fetch at once', warning=True))
-        elif isinstance(effect, Forget):
+        elif isinstance(effect, ForgetBlob):
             self._transfer.forget(effect.blob)
         elif isinstance(effect, Make):
             key = 0 if effect.wanted is not None else model.key
@@ -355,7 +355,7 @@ class ModelFeature(Feature):
         elif isinstance(effect, Ready):
             self._cleanup.want()
             outputs.append(ModelReady(name, effect))
-        elif isinstance(effect, Applied):
+        elif isinstance(effect, ContributionApplied):
             outputs.append(ModelApplied(name, effect.version))
         else:
             outputs.append(Notice(f'model {name}: {effect.text}', warning=True))

@@ -7,7 +7,7 @@ longer than a step may.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.fusion.messages import Item
+from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import Feature
@@ -64,7 +64,7 @@ class ObjectFeature(Feature):
                 self._wide_waiting = bool(self._held)
                 outputs.append(WidePagesNotification(self._wide_waiting))
 
-    def _take(self, item: Item) -> bool:
+    def _take(self, item: RelayItem) -> bool:
         number = item.topic.rpartition('/')[2]
         if not number.isdecimal() or int(number) >= PAGES_MAX or len(item.body) > PAGE_BYTES_MAX:
             self._dropped['NO_PAGE'] += 1

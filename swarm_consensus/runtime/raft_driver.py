@@ -16,7 +16,7 @@ from swarm_consensus.protocols.raft import (
     Effects,
     Entry,
     EntryKind,
-    Outcome,
+    ProposalOutcome,
     ProposalResult,
     ReadResult,
     Refusal,
@@ -40,7 +40,7 @@ from swarm_consensus.transport.frame import TrafficClass
 
 # Enum member lookup is relatively slow, and this code runs for every entry.
 _COMMAND = EntryKind.COMMAND
-_COMMITTED = Outcome.COMMITTED
+_COMMITTED = ProposalOutcome.COMMITTED
 _LEADER = Role.LEADER
 
 REFUSALS = {
@@ -350,7 +350,7 @@ class RaftDriver:
         if result.outcome is _COMMITTED:
             # The caller was already answered when the entry was applied.
             return
-        if result.outcome is Outcome.UNKNOWN:
+        if result.outcome is ProposalOutcome.UNKNOWN:
             status = Status.UNKNOWN
             reason = 'the deadline passed before the outcome was known; it may yet be decided'
         else:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.recall import (
-    Claim,
+    ClaimedScore,
     Coverage,
-    Findings,
     Memory,
     Query,
     Question,
+    RecallFindings,
     RecallReply,
     Sketch,
 )
@@ -37,7 +37,7 @@ class RecallResponse(FeatureOutput):
     key: int
     status: Status
     reason: str = ''
-    findings: Findings = Findings()
+    findings: RecallFindings = RecallFindings()
     coverage: Coverage = Coverage()
     sketch_age_ns: int = 0
 
@@ -89,7 +89,7 @@ class MemoryCheck(FeatureOutput):
 
     number: int
     text: str
-    claims: tuple[Claim, ...]
+    claims: tuple[ClaimedScore, ...]
 
 
 @value

@@ -10,15 +10,15 @@ from __future__ import annotations
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.recall import (
     MESSAGE_TYPES,
-    Check,
     Fetch,
+    LocalSearch,
     Message,
     Recalled,
     RecallQuestion,
     RecallReply,
-    Search,
-    Send,
+    RecallSend,
     TeamRecall,
+    VerifyScores,
 )
 from swarm_consensus.protocols.recall.words import analyzer_for
 from swarm_consensus.runtime.config import SECOND
@@ -153,14 +153,14 @@ class RecallFeature(Feature):
 
     def _carry_out(self, outputs: list[Output]) -> None:
         for effect in self.team.take_effects():
-            if isinstance(effect, Send):
+            if isinstance(effect, RecallSend):
                 self._sender.offer(effect.message, effect.to)
-            elif isinstance(effect, Search):
+            elif isinstance(effect, LocalSearch):
                 outputs.append(MemorySearch(self._asker(effect.asker), effect.number, effect.query))
             elif isinstance(effect, Fetch):
                 asker = self._asker(effect.asker)
                 outputs.append(MemoryFetch(asker, effect.number, effect.numbers, effect.pictures))
-            elif isinstance(effect, Check):
+            elif isinstance(effect, VerifyScores):
                 outputs.append(MemoryCheck(effect.number, effect.text, effect.claims))
             else:
                 outputs.append(self._response(effect))

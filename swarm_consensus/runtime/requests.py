@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
-from swarm_consensus.decision.subjects import View
+from swarm_consensus.decision.subjects import RoundView
 from swarm_consensus.decision.types import Decision, Level, Status, no_answer
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.events import Output
@@ -36,7 +36,7 @@ class _Read:
 class _Decide:
     request: DecideRequest
     deadline_ns: int
-    told: View
+    told: RoundView
 
 
 class Requests:
@@ -101,7 +101,7 @@ class Requests:
     def add_decide(self, request: DecideRequest, now_ns: int) -> None:
         """Register a request that waits for a decision."""
         deadline_ns = now_ns + request.timeout_ns
-        self._decides[request.key] = _Decide(request, deadline_ns, View((), '', 0.0))
+        self._decides[request.key] = _Decide(request, deadline_ns, RoundView((), '', 0.0))
 
     def cancel_decide(self, key: int) -> None:
         """Cancel a decision request without a response."""
@@ -111,7 +111,9 @@ class Requests:
         """Return the subjects that have pending decision requests."""
         return {waiting.request.subject for waiting in self._decides.values()}
 
-    def progress(self, subject: str, view: View, has_quorum: bool, outputs: list[Output]) -> None:
+    def progress(
+        self, subject: str, view: RoundView, has_quorum: bool, outputs: list[Output]
+    ) -> None:
         """Notify a subject's waiting callers if its evidence summary has changed."""
         for key, waiting in self._decides.items():
             if waiting.request.subject == subject and waiting.told != view:

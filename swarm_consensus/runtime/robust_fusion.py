@@ -23,7 +23,7 @@ from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.subjects import Fused
 from swarm_consensus.decision.types import Gossip
 from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.fusion.messages import ROBOTS_MAX, Estimate, Item
+from swarm_consensus.protocols.fusion.messages import ROBOTS_MAX, Estimate, RelayItem
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.protocols.fusion.robust import Robust, RobustConfig
 from swarm_consensus.protocols.fusion.robustness import is_robust
@@ -90,7 +90,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
     # -- connectivity graph ------------------------------------------------------------------------
 
-    def heard(self, item: Item) -> bool:
+    def heard(self, item: RelayItem) -> bool:
         """Record a robot's neighbour announcement and return whether it is well-formed."""
         try:
             body = HEARINGS.decode(item.body)
@@ -100,7 +100,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._hears[item.origin] = int.from_bytes(body.heard, 'little') if same else 0
         return True
 
-    def hearing(self) -> Item | None:
+    def hearing(self) -> RelayItem | None:
         """Return this robot's neighbour announcement if its neighbours have changed."""
         mask = self._neighbours.mask()
         if mask == self._said or self._now - self._said_at < self.round_ticks:
@@ -108,7 +108,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._said, self._said_at = mask, self._now
         self._sequence += 1
         body = HEARINGS.encode(Hearing(self._neighbours.roster, mask))
-        return Item(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
+        return RelayItem(self._config.robot, self._incarnation, self._sequence, HEARS_TOPIC, body)
 
     def present(self, robots: Collection[str]) -> None:
         """Set the robots that are present."""

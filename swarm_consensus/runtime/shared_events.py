@@ -17,7 +17,7 @@ class SharedRequest(FeatureInput):
     """
 
     key: int
-    operation: crdt.Operation
+    operation: crdt.SharedOperation
     timeout_ns: int
     request_id: str = ''
 
@@ -90,16 +90,16 @@ class SharedReadResponse(FeatureOutput):
     """
 
     key: int
-    items: tuple[crdt.Item, ...]
+    items: tuple[crdt.SharedItem, ...]
     more: bool = False
 
 
 @value
-class SharedEvent:
+class SharedKeyChange:
     """Current value of a changed shared key; no items means that it was removed."""
 
     key: str
-    items: tuple[crdt.Item, ...]
+    items: tuple[crdt.SharedItem, ...]
 
 
 @value
@@ -111,4 +111,4 @@ class SharedNotification(FeatureOutput):
     """
 
     key: int
-    events: tuple[SharedEvent, ...]
+    events: tuple[SharedKeyChange, ...]

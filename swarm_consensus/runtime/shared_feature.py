@@ -114,7 +114,7 @@ class SharedFeature(Feature):
         # yet.
         self._early: deque[tuple[SharedRequest, int]] = deque()
         self._waiting: dict[int, tuple[int, bool]] = {}
-        self._held: crdt.Effects | None = None
+        self._held: crdt.ReplicaEffects | None = None
         # Whether anything has happened since the effects were last taken.
         self._stirred = True
         self._version = 0
@@ -189,7 +189,7 @@ class SharedFeature(Feature):
         try:
             now_ms = self._milliseconds(now_ns)
             found = self.replica.apply(request.operation, now_ms, request_id)
-        except crdt.RefusedError as error:
+        except crdt.WriteRefusedError as error:
             outputs.append(SharedResponse(request.key, Status.REFUSED, str(error)))
             return
         if request.request_id:
@@ -267,7 +267,7 @@ class SharedFeature(Feature):
             for send in effects.send:
                 if send.to:
                     self._sender.offer(send.message, (send.to,), in_class=TrafficClass.BULK)
-                elif isinstance(send.message, crdt.Digest):
+                elif isinstance(send.message, crdt.StateDigest):
                     self._sender.gossip_later(send.message)
                 else:
                     self._sender.offer(send.message)
@@ -279,7 +279,7 @@ class SharedFeature(Feature):
         self._waiting.clear()
         outputs += self._watches.take(lambda key: crdt.items_at(self.replica.state, key))
 
-    def _keep(self, effects: crdt.Effects, outputs: list[Output]) -> bool:
+    def _keep(self, effects: crdt.ReplicaEffects, outputs: list[Output]) -> bool:
         """Persist the effects before anything is sent; return whether that succeeded."""
         if effects.keep is not None:
             try:
@@ -344,7 +344,7 @@ class SharedFeature(Feature):
         self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 
 
-def _tell_lost(effects: crdt.Effects, outputs: list[Output]) -> None:
+def _tell_lost(effects: crdt.ReplicaEffects, outputs: list[Output]) -> None:
     """Warn the operator about discarded writes."""
     if effects.lost:
         text = (

@@ -37,12 +37,12 @@ class KeptWrite:
 
 # Persistent format: never change the number, fields or meaning of a kind.
 _WRITES: Codec[KeptWrite] = Codec({1: KeptWrite})
-_STANDINGS: Codec[crdt.Standing] = Codec({1: crdt.Standing})
+_STANDINGS: Codec[crdt.ReplicaMetadata] = Codec({1: crdt.ReplicaMetadata})
 # Also persistent: stored in the committed key-value store.
 SETTLEMENTS: Codec[crdt.Settlement] = Codec({1: crdt.Settlement})
 
 
-def records_of(keep: crdt.Keep) -> list[Record]:
+def records_of(keep: crdt.ReplicaWrite) -> list[Record]:
     """Return the records that persist a batch."""
     records = [
         Record(
@@ -78,7 +78,7 @@ def restored(records: Iterable[Record]) -> tuple[crdt.Image | None, RecentReques
     """
     writes: list[Record] = []
     requests: list[Record] = []
-    standing: crdt.Standing | None = None
+    standing: crdt.ReplicaMetadata | None = None
     for record in records:
         if record.data is not None and record.key == STANDING_KEY:
             standing = _STANDINGS.decode(record.data)

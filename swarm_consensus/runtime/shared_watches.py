@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from swarm_consensus.protocols import crdt
-from swarm_consensus.runtime.shared_events import SharedEvent, SharedNotification
+from swarm_consensus.runtime.shared_events import SharedKeyChange, SharedNotification
 
 WATCHES_MAX = 256
 # Maximum number of unacknowledged events per watch.
@@ -63,7 +63,7 @@ class SharedWatches:
                     watch.keys[key] = None
             self._news = True
 
-    def take(self, read: Callable[[str], tuple[crdt.Item, ...]]) -> list[SharedNotification]:
+    def take(self, read: Callable[[str], tuple[crdt.SharedItem, ...]]) -> list[SharedNotification]:
         """Return the notifications to send now."""
         if not self._news:
             return []
@@ -76,5 +76,7 @@ class SharedWatches:
                 for name in names:
                     del watch.keys[name]
                 watch.untaken += len(names)
-                told.append(SharedNotification(key, tuple(SharedEvent(n, read(n)) for n in names)))
+                told.append(
+                    SharedNotification(key, tuple(SharedKeyChange(n, read(n)) for n in names))
+                )
         return told

@@ -69,7 +69,7 @@ class NoEvidence:
 
 
 @value
-class Trouble:
+class BeliefProblem:
     """
     A reason why evidence is rejected.
 
@@ -93,7 +93,7 @@ class _Own:
     """State of this robot's beliefs under one policy."""
 
     counted_ns: int | None = None
-    trouble: Trouble | None = None
+    trouble: BeliefProblem | None = None
     begun_ns: int = 0
     troubled_ns: int = 0
 
@@ -123,14 +123,14 @@ def listed(robots: Collection[str]) -> str:
 
 
 def is_blind(sees: str) -> bool:
-    """Return whether a `Sight.sees` value indicates a problem to fix."""
+    """Return whether a `BeliefHealth.sees` value indicates a problem to fix."""
     return sees not in ('', COMES, NOTHING) and not sees.startswith(LAST)
 
 
-def trouble_of(belief: BeliefSeen, policy: Policy | None) -> Trouble | None:
+def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | None:
     """Return why a local belief is invalid, or None if it is valid."""
     if policy is None:
-        return Trouble(
+        return BeliefProblem(
             'subject',
             f"no subject '{belief.subject[:NAME_CHARACTERS_SHOWN]}'",
             'beliefs about it are refused; name it under `subjects` in swarm.yaml, or correct what '
@@ -138,19 +138,19 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> Trouble | None:
         )
     count = len(belief.log_likelihood)
     if belief.labels_hash not in (0, policy.labels_hash) and policy.labels:
-        return Trouble(
+        return BeliefProblem(
             f'labels {belief.labels_hash}',
             f"other labels than '{policy.name}' has",
             f'beliefs are refused; they must have [{", ".join(policy.labels)}], in this order',
         )
     if count != len(policy.labels) or not count:
-        return Trouble(
+        return BeliefProblem(
             f'count {count}',
             f"{count} numbers for {len(policy.labels)} labels of '{policy.name}'",
             'beliefs are refused; they must have one number for each label in swarm.yaml',
         )
     if not all(map(math.isfinite, belief.log_likelihood)):
-        return Trouble(
+        return BeliefProblem(
             'values',
             f"beliefs about '{policy.name}' that are no numbers",
             'they are refused; see what the model gives out',
@@ -159,12 +159,12 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> Trouble | None:
     if not limit_ns or belief.age_ns <= limit_ns:
         return None
     if belief.age_ns >= UNSTAMPED_NS:
-        return Trouble(
+        return BeliefProblem(
             'no stamp',
             f"beliefs about '{policy.name}' without a stamp",
             'they do not count; header.stamp must be when the sensor took the data',
         )
-    return Trouble(
+    return BeliefProblem(
         AGE,
         f"stamps of '{policy.name}' are {seconds(belief.age_ns)} old",
         f'beliefs do not count beyond {seconds(limit_ns)} ({limit}); is the clock of the camera '
@@ -183,12 +183,12 @@ def _age_limit(policy: Policy) -> tuple[int, str]:
     return age_max_ns, 'evidence_age_max'
 
 
-_UNREADABLE = Trouble(
+_UNREADABLE = BeliefProblem(
     'unreadable',
     'messages on `belief` that cannot be read',
     'they are no swarm_consensus/msg/Belief of this release; build what publishes them again',
 )
-_GUEST = Trouble(
+_GUEST = BeliefProblem(
     'guest',
     'a guest',
     'swarm.yaml does not name this robot, so its beliefs count at the level `fused` with '
@@ -196,7 +196,7 @@ _GUEST = Trouble(
 )
 
 
-class Sight:
+class BeliefHealth:
     """
     Belief diagnostics of one robot.
 
@@ -212,7 +212,7 @@ class Sight:
         self._policies = Policies(config.policies)
         self._own: dict[str, _Own] = {}
         self._others: dict[str, _Others] = {}
-        self._told: dict[str, tuple[Trouble | None, int]] = {}
+        self._told: dict[str, tuple[BeliefProblem | None, int]] = {}
         self._alive: Collection[str] = ()
         # Each peer's reported reason for having no evidence, and the time of the report.
         self._reasons: dict[str, tuple[str, int]] = {}
@@ -242,7 +242,7 @@ class Sight:
         """Record a belief message that could not be decoded."""
         self._note('', _UNREADABLE, now_ns)
 
-    def _note(self, name: str, trouble: Trouble | None, now_ns: int) -> None:
+    def _note(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> None:
         own = self._own.setdefault(name, _Own())
         aged = own.trouble is not None and own.trouble.kind == AGE
         if trouble is None:
@@ -281,7 +281,7 @@ class Sight:
         policy = self._policies.find(update.subject)
         if policy is not None:
             brief, _, advice = update.problem.partition(': ')
-            trouble = Trouble('told', brief, advice) if brief else None
+            trouble = BeliefProblem('told', brief, advice) if brief else None
             self._told[policy.name] = trouble, now_ns
 
     # -- reports -----------------------------------------------------------------------------------
@@ -294,7 +294,7 @@ class Sight:
         """
         self._alive = alive
         self._now_ns = now_ns
-        troubles: dict[str, Trouble] = {}
+        troubles: dict[str, BeliefProblem] = {}
         problems: list[str] = []
         # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
@@ -361,7 +361,7 @@ class Sight:
 
     # -- status ------------------------------------------------------------------------------------
 
-    def _state(self, name: str, trouble: Trouble | None, now_ns: int) -> tuple[str, int]:
+    def _state(self, name: str, trouble: BeliefProblem | None, now_ns: int) -> tuple[str, int]:
         """Return a subject's status for tables and its rank among the subjects."""
         own = self._own.get(name)
         if trouble is not None and (not trouble.kind.startswith(DIFFERS) or self._is_odd(name)):
@@ -372,11 +372,11 @@ class Sight:
             return COMES, 2
         return f'{LAST}{seconds(now_ns - own.counted_ns)} ago', 1
 
-    def _own_trouble(self, name: str, now_ns: int) -> Trouble | None:
+    def _own_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem, if any, with this robot's beliefs under one policy."""
         own, told, others = self._own.get(name), self._told.get(name), self._others.get(name)
         if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
-            return Trouble(
+            return BeliefProblem(
                 'silent',
                 f"the model for '{name}' is silent",
                 'its node no longer publishes on inference_status; see in its log why it ended',
@@ -384,7 +384,7 @@ class Sight:
         if own is None:
             if told is not None or others is None or now_ns - others.since_ns < GRACE_NS:
                 return None
-            return Trouble(
+            return BeliefProblem(
                 'none',
                 f"no beliefs about '{name}'",
                 'none has come on the topic belief since this robot started, and other robots '
@@ -398,18 +398,18 @@ class Sight:
             own.trouble = None
         return own.trouble
 
-    def _told_trouble(self, name: str, now_ns: int) -> Trouble | None:
+    def _told_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem that inference_node has logged, unless beliefs are arriving."""
         trouble, _ = self._told.get(name, (None, 0))
         return None if _recent(self._own.get(name), now_ns) else trouble
 
-    def _difference(self, name: str) -> Trouble | None:
+    def _difference(self, name: str) -> BeliefProblem | None:
         """Return a problem that names the peers whose labels for a subject differ."""
         others = self._others.get(name)
         odd = [] if others is None else [each for each, fits in others.fits.items() if not fits]
         if not odd:
             return None
-        return Trouble(
+        return BeliefProblem(
             f'{DIFFERS} {listed(odd)}',
             f"labels of '{name}' differ from those of {listed(odd)}",
             'neither side counts the evidence of the other; give all robots the same swarm.yaml, '
@@ -421,7 +421,7 @@ class Sight:
         fits = self._others[name].fits.values()
         return 2 * sum(fits) < len(fits)
 
-    def _tell(self, troubles: dict[str, Trouble], outputs: list[Output]) -> None:
+    def _tell(self, troubles: dict[str, BeliefProblem], outputs: list[Output]) -> None:
         for what, trouble in troubles.items():
             if self._said.get(what) != trouble.kind:
                 outputs.append(Notice(trouble.text, warning=True))

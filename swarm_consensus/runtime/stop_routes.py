@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from swarm_consensus.protocols.stop import StopNews
-from swarm_consensus.protocols.stop.messages import MotionReport, Question
+from swarm_consensus.protocols.stop.messages import MotionQuery, MotionReport
 
 # Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10
@@ -22,7 +22,7 @@ FLOOD_EVERY = 10
 class _Route(NamedTuple):
     """A robot's latest question, the peer that delivered it, and whether it is flooded."""
 
-    question: Question
+    question: MotionQuery
     hop: str
     for_all: bool
 
@@ -95,5 +95,5 @@ class StopRoutes:
         return found
 
 
-def _order(question: Question) -> tuple[int, int]:
+def _order(question: MotionQuery) -> tuple[int, int]:
     return question.incarnation, question.number

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.decision.subjects import View
+from swarm_consensus.decision.subjects import RoundView
 from swarm_consensus.decision.types import Decision, Status
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
@@ -149,5 +149,5 @@ class DecideProgress(FeatureOutput):
     """Notification that the evidence for a pending DecideRequest has changed."""
 
     key: int
-    view: View
+    view: RoundView
     has_quorum: bool

@@ -13,17 +13,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.decision.task_data import TASK_DATA_FORMAT
 from swarm_consensus.decision.task_objects import TASK_OBJECTS_FORMAT
 from swarm_consensus.decision.types import (
     AnyCommand,
     Command,
-    Contribution,
     KeyValueCommand,
     MissionCommand,
     ObjectTaskCommand,
+    RobotEvidence,
     TaskCommand,
     TaskWithDataCommand,
     TimeCommand,
@@ -74,7 +74,7 @@ RECALL_KINDS_FROM = 120
 
 MESSAGE_KINDS: dict[int, type[Any]] = {
     **dict(enumerate(raft.MESSAGE_TYPES, start=RAFT_KINDS_FROM)),
-    CONTRIBUTION_KIND: Contribution,
+    CONTRIBUTION_KIND: RobotEvidence,
     **dict(enumerate(fusion.MESSAGE_TYPES, start=FUSION_KINDS_FROM)),
     NO_EVIDENCE_KIND: NoEvidence,
     PRESENCE_KIND: Presence,
@@ -153,7 +153,7 @@ MESSAGES: Codec[Any] = Codec(MESSAGE_KINDS)
 RECORDS: Codec[Any] = Codec(RECORD_KINDS)
 # Input and output of an agreement; each is the only type in its codec.
 BALLOTS: Codec[Ballot] = Codec({1: Ballot})
-OUTCOMES: Codec[Outcome] = Codec({1: Outcome})
+OUTCOMES: Codec[EpochOutcome] = Codec({1: EpochOutcome})
 
 # These frames must be small enough for a proof to hold two; catch-up messages are not urgent.
 _AGREEMENT = {agreement.Piece, agreement.PiecesWanted, agreement.Statement}
@@ -163,7 +163,7 @@ _BULK = (
     | {crdt.Pull, crdt.Dots, crdt.Pulled, swim.Roll}
     | {*MODEL_MESSAGES, *recall.MESSAGE_TYPES, *event_log.MESSAGE_TYPES}
 )
-_BELIEF = {Contribution, *fusion.MESSAGE_TYPES, crdt.Delta, crdt.Digest}
+_BELIEF = {RobotEvidence, *fusion.MESSAGE_TYPES, crdt.Delta, crdt.StateDigest}
 _BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
 _URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK

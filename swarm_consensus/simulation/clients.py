@@ -28,12 +28,12 @@ from swarm_consensus.runtime.subject_events import (
     ProposeResponse,
 )
 from swarm_consensus.simulation.facts import InvariantBroken
-from swarm_consensus.simulation.history import Event, History
+from swarm_consensus.simulation.history import History, HistoryEvent
 from swarm_consensus.simulation.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.invariants import register_of
 from swarm_consensus.simulation.oracle import KEY
 from swarm_consensus.simulation.plan import Plan
-from swarm_consensus.simulation.register import UNDECIDED, Kind, Register
+from swarm_consensus.simulation.register import UNDECIDED, Register, RegisterCallKind
 from swarm_consensus.simulation.world import World
 
 TRIES_MAX = 4
@@ -62,7 +62,7 @@ class _Try:
     client: int
     robot: str
     subject: str
-    event: Event | None
+    event: HistoryEvent | None
     linearizable: bool
     request_id: str
     tries: int
@@ -115,7 +115,9 @@ class Clients:
         self._must = True
         for robot in self._world.robots:
             self._write(-1, robot, 'end')
-            event = self.history.begin(f'last read@{robot}', 'end', Kind.READ, '', ANY_REVISION)
+            event = self.history.begin(
+                f'last read@{robot}', 'end', RegisterCallKind.READ, '', ANY_REVISION
+            )
             self._ask_read(_Try(-1, robot, 'end', event, True, '', 1, 0))
             if self._plan.agreed:
                 # Use one subject per robot, since one of two concurrent proposals would be refused.
@@ -166,7 +168,7 @@ class Clients:
         event = None
         if kind < 0.7:
             name = f'read{self._keys + 1}@{robot}'
-            event = self.history.begin(name, subject, Kind.READ, '', ANY_REVISION)
+            event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
         elif kind > 0.9 or linearizable:
             # Read the log rather than one subject.
             subject = ''
@@ -174,7 +176,7 @@ class Clients:
 
     def _read_agreed(self, client: int, robot: str, subject: str) -> None:
         name = f'read{self._keys + 1}@{robot}'
-        event = self.history.begin(name, subject, Kind.READ, '', ANY_REVISION)
+        event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
         self._ask_read(_Try(client, robot, subject, event, True, '', 1, 0))
 
     def _is_agreed(self, subject: str) -> bool:
@@ -198,7 +200,7 @@ class Clients:
         if random.random() < 0.5:
             revision = self._seen.get(subject, UNDECIDED)[0]
             expected = max(0, revision + random.choice([0, 0, 0, 1, -1]))
-        event = self.history.begin(name, subject, Kind.WRITE, name, expected)
+        event = self.history.begin(name, subject, RegisterCallKind.WRITE, name, expected)
         request_id = '' if random.random() < 0.2 else name
         self._ask_write(_Try(client, robot, subject, event, False, request_id, 1, 0))
 
@@ -207,7 +209,7 @@ class Clients:
         random, subject = self._random, KEY + name
         if random.random() < self._plan.reads:
             event = self.history.begin(
-                f'range{self._keys + 1}@{robot}', subject, Kind.READ, '', ANY_REVISION
+                f'range{self._keys + 1}@{robot}', subject, RegisterCallKind.READ, '', ANY_REVISION
             )
             self._ask_range(_Try(client, robot, subject, event, True, '', 1, 0))
             return
@@ -215,7 +217,7 @@ class Clients:
         expected = ANY_REVISION
         if random.random() < 0.5:
             expected = max(0, self._seen.get(subject, UNDECIDED)[0] + random.choice([0, 0, 1]))
-        event = self.history.begin(choice, subject, Kind.PUT, choice, expected)
+        event = self.history.begin(choice, subject, RegisterCallKind.PUT, choice, expected)
         request_id = '' if random.random() < 0.2 else choice
         self._ask_write(_Try(client, robot, subject, event, False, request_id, 1, 0))
 
@@ -234,7 +236,7 @@ class Clients:
         self._keys += 1
         self._open[self._keys] = attempt
         attempt.boots = self._world.boots(attempt.robot)
-        if event.kind is Kind.PUT:
+        if event.kind is RegisterCallKind.PUT:
             put = Put(
                 event.subject.removeprefix(KEY),
                 event.choice.encode(),
@@ -287,7 +289,7 @@ class Clients:
         for key, attempt in tuple(self._open.items()):
             if attempt.robot == robot:
                 del self._open[key]
-                if attempt.event is not None and attempt.event.kind is not Kind.READ:
+                if attempt.event is not None and attempt.event.kind is not RegisterCallKind.READ:
                     self._unclear(attempt)
                 else:
                     self._unread(attempt)
@@ -373,7 +375,7 @@ class Clients:
         self._hold_well(attempt, answer)
         self._not_applied(attempt, decision.status)
 
-    def _proposed_agreed(self, attempt: _Try, event: Event, decision: Decision) -> None:
+    def _proposed_agreed(self, attempt: _Try, event: HistoryEvent, decision: Decision) -> None:
         found = register_of(decision)
         done = decision.status is Status.DECIDED
         # If the reported revision is the expected one, the refusal preceded it, in the same epoch.

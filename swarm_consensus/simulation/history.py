@@ -5,12 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from swarm_consensus.simulation.facts import InvariantBroken
-from swarm_consensus.simulation.linearizability import NEVER, Operation, check
-from swarm_consensus.simulation.register import UNDECIDED, Call, Kind, Register, RegisterModel, blur
+from swarm_consensus.simulation.linearizability import NEVER, TimedOperation, check
+from swarm_consensus.simulation.register import (
+    UNDECIDED,
+    Register,
+    RegisterCall,
+    RegisterCallKind,
+    RegisterModel,
+    blur,
+)
 
 
 @dataclass(slots=True)
-class Event:
+class HistoryEvent:
     """
     A client operation, from its first attempt to its completion.
 
@@ -20,7 +27,7 @@ class Event:
 
     name: str
     subject: str
-    kind: Kind
+    kind: RegisterCallKind
     choice: str
     expected: int
     invoked: int
@@ -38,36 +45,38 @@ class History:
 
     def __init__(self) -> None:
         self._count = 0
-        self._events: list[Event] = []
+        self._events: list[HistoryEvent] = []
 
     @property
     def size(self) -> int:
         """Return the number of operations."""
         return len(self._events)
 
-    def begin(self, name: str, subject: str, kind: Kind, choice: str, expected: int) -> Event:
+    def begin(
+        self, name: str, subject: str, kind: RegisterCallKind, choice: str, expected: int
+    ) -> HistoryEvent:
         """Record the start of an operation."""
         self._count += 1
-        event = Event(name, subject, kind, choice, expected, self._count)
+        event = HistoryEvent(name, subject, kind, choice, expected, self._count)
         self._events.append(event)
         return event
 
-    def end(self, event: Event, done: bool, found: Register) -> None:
+    def end(self, event: HistoryEvent, done: bool, found: Register) -> None:
         """Record a response that reports the operation's result."""
         self._count += 1
         event.returned, event.done, event.found = self._count, done, found
 
-    def drop(self, event: Event) -> None:
+    def drop(self, event: HistoryEvent) -> None:
         """Remove an operation that is read-only or can never take effect."""
         self._events.remove(event)
 
-    def operations(self) -> dict[str, list[Operation[Call]]]:
+    def operations(self) -> dict[str, list[TimedOperation[RegisterCall]]]:
         """Return the operations by subject; unfinished ones have an unknown outcome."""
-        found: dict[str, list[Operation[Call]]] = {}
+        found: dict[str, list[TimedOperation[RegisterCall]]] = {}
         for event in self._events:
             returned = event.returned if event.returned >= 0 else NEVER
-            call = Call(event.kind, event.choice, event.expected, event.done, event.found)
-            operation = Operation(event.name, event.invoked, returned, call)
+            call = RegisterCall(event.kind, event.choice, event.expected, event.done, event.found)
+            operation = TimedOperation(event.name, event.invoked, returned, call)
             found.setdefault(event.subject, []).append(operation)
         return found
 

@@ -34,7 +34,7 @@ class Surroundings(Protocol):
         """Deliver frames to the other robots."""
 
 
-class Clock:
+class DriftingClock:
     """A clock that may run fast or slow but never jumps."""
 
     __slots__ = ('_local_ns', '_since_ns', '_world', 'permille')
@@ -46,7 +46,7 @@ class Clock:
         self.permille = PERMILLE
 
     def now_ns(self) -> int:
-        """Return the robot's local virtual time; implements the `Clock` port."""
+        """Return the robot's local virtual time; implements the `DriftingClock` port."""
         return self._local_ns + (self._world.now_ns - self._since_ns) * self.permille // PERMILLE
 
     def run_at(self, permille: int) -> None:
@@ -70,7 +70,7 @@ class Host:
         self.keys = keys
         # Model chunks survive a crash, like the disk.
         self.chunks = MemoryChunks()
-        self.clock = Clock(world)
+        self.clock = DriftingClock(world)
         self.disk: MemoryDisk
         self.use(MemoryDisk())
         self.runtime: RobotRuntime | None = None

@@ -20,7 +20,7 @@ from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.simulation.shared_reading import SharedReading
+from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
 from swarm_consensus.transport.keys import Keys
 
@@ -30,7 +30,7 @@ SLOT_NS = 10 * MILLISECOND
 Listener = Callable[[int, str, Output], None]
 
 
-class Settings(Protocol):
+class BootSettings(Protocol):
     """Boot settings of one robot; `nodes.robot_settings` builds them from a file."""
 
     @property
@@ -46,7 +46,7 @@ class Settings(Protocol):
         """Return the robot's mission and activity implementations."""
 
 
-class Radio(Network):
+class SlottedRadio(Network):
     """
     A radio with slotted delivery and an optionally limited range.
 
@@ -81,7 +81,7 @@ class InProcessSwarm:
     :param robots: settings of each robot.
     :param seed: seed of all random choices.
     :param loss: fraction of IP packets that the radio loses.
-    :param reach: see `Radio`; None puts all robots in range of each other.
+    :param reach: see `SlottedRadio`; None puts all robots in range of each other.
     :param observer: receiver of all simulation events.
     :ivar world: the clock and the robots; use it to inject crashes, stalls and clock skew.
     :ivar radio: the network; use it to partition the swarm.
@@ -89,7 +89,7 @@ class InProcessSwarm:
 
     def __init__(
         self,
-        robots: Sequence[Settings],
+        robots: Sequence[BootSettings],
         seed: int = 1,
         *,
         loss: float = 0.0,
@@ -99,7 +99,7 @@ class InProcessSwarm:
         self._listeners: list[Listener] = []
         self._statuses: dict[str, StatusReport] = {}
         registries = {each.config.robot: each.missions for each in robots}
-        self.radio = Radio(Random(f'{seed}/radio'), loss, reach)
+        self.radio = SlottedRadio(Random(f'{seed}/radio'), loss, reach)
         self.world = World(
             seed,
             [each.config for each in robots],
@@ -109,7 +109,7 @@ class InProcessSwarm:
             keys={each.config.robot: each.keys for each in robots if each.keys is not None},
             missions=registries.__getitem__,
             slot_ns=SLOT_NS,
-            codec=SharedReading(),
+            codec=CachingCodec(),
         )
         self.world.network = self.radio
         self._activities = {

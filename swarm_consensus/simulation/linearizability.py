@@ -26,7 +26,7 @@ NEVER = 1 << 62
 
 
 @value
-class Operation(Generic[InputT]):
+class TimedOperation(Generic[InputT]):
     """
     One operation on one object.
 
@@ -47,7 +47,7 @@ class Operation(Generic[InputT]):
         return self.returned < NEVER
 
 
-class Model(Protocol[StateT, InputT_contra]):
+class SequentialModel(Protocol[StateT, InputT_contra]):
     """
     The sequential specification of an object.
 
@@ -67,7 +67,7 @@ class Model(Protocol[StateT, InputT_contra]):
 
 
 @value
-class Verdict:
+class CheckResult:
     """
     The outcome of a check.
 
@@ -88,8 +88,10 @@ class SearchTooLong(RuntimeError):
 
 
 def check(
-    model: Model[StateT, InputT], history: Iterable[Operation[InputT]], steps_max: int = 2_000_000
-) -> Verdict:
+    model: SequentialModel[StateT, InputT],
+    history: Iterable[TimedOperation[InputT]],
+    steps_max: int = 2_000_000,
+) -> CheckResult:
     """
     Check the history of one object.
 
@@ -109,7 +111,10 @@ class _Search(Generic[StateT, InputT]):
     """
 
     def __init__(
-        self, model: Model[StateT, InputT], operations: Sequence[Operation[InputT]], steps_max: int
+        self,
+        model: SequentialModel[StateT, InputT],
+        operations: Sequence[TimedOperation[InputT]],
+        steps_max: int,
     ) -> None:
         self._model = model
         self._operations = operations
@@ -127,7 +132,7 @@ class _Search(Generic[StateT, InputT]):
             if not operation.known:
                 last[operation.call] = index
 
-    def run(self) -> Verdict:
+    def run(self) -> CheckResult:
         """Run the search; see `check`."""
         apply, operations = self._model.apply, self._operations
         state = self._model.initial()
@@ -195,9 +200,9 @@ class _Search(Generic[StateT, InputT]):
         found.sort(key=lambda index: -self._operations[index].returned)
         return found
 
-    def _verdict(self, linearizable: bool, order: tuple[int, ...], placed: int) -> Verdict:
+    def _verdict(self, linearizable: bool, order: tuple[int, ...], placed: int) -> CheckResult:
         names = tuple(self._operations[index].name for index in order)
         stuck: tuple[str, ...] = ()
         if not linearizable:
             stuck = tuple(self._operations[index].name for index in self._candidates(placed))
-        return Verdict(linearizable, names, stuck, self._steps)
+        return CheckResult(linearizable, names, stuck, self._steps)

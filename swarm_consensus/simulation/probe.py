@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 
 from swarm_consensus.decision.stop_releases import StopReleases
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.crdt import Item, items_at
+from swarm_consensus.protocols.crdt import SharedItem, items_at
 from swarm_consensus.protocols.raft import InvariantError, Membership, Role
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.shared_feature import SharedFeature
@@ -128,7 +128,7 @@ class Probe:
         """Return the level up to which the shared state's history is settled."""
         return self._shared.replica.level
 
-    def shared_items(self, key: str) -> tuple[Item, ...]:
+    def shared_items(self, key: str) -> tuple[SharedItem, ...]:
         """Return the items under a key of the shared state."""
         return items_at(self._shared.replica.state, key)
 

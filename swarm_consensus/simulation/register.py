@@ -12,14 +12,14 @@ from enum import Enum
 
 from swarm_consensus.decision.types import ANY_REVISION
 from swarm_consensus.protocols.values import value
-from swarm_consensus.simulation.linearizability import Operation
+from swarm_consensus.simulation.linearizability import TimedOperation
 
 # Revision and choice; (0, '') while undecided.
 Register = tuple[int, str]
 UNDECIDED: Register = (0, '')
 
 
-class Kind(Enum):
+class RegisterCallKind(Enum):
     """The type of a client operation."""
 
     WRITE = 'write'
@@ -28,7 +28,7 @@ class Kind(Enum):
 
 
 @value
-class Call:
+class RegisterCall:
     """
     A request and its response.
 
@@ -40,7 +40,7 @@ class Call:
         conflicting state after a refused one, or the state read.
     """
 
-    kind: Kind
+    kind: RegisterCallKind
     choice: str = ''
     expected: int = ANY_REVISION
     done: bool = False
@@ -54,13 +54,13 @@ class RegisterModel:
         """Return the state before the first operation."""
         return UNDECIDED
 
-    def apply(self, state: Register, call: Call, known: bool) -> Register | None:
+    def apply(self, state: Register, call: RegisterCall, known: bool) -> Register | None:
         """Return the state after an operation, or None if its response does not match."""
-        if call.kind is Kind.READ:
+        if call.kind is RegisterCallKind.READ:
             return state if not known or call.found == state else None
         fits = call.expected in (ANY_REVISION, state[0])
         after = (state[0] + 1, call.choice) if fits else state
-        if call.kind is Kind.PUT and known and not call.done:
+        if call.kind is RegisterCallKind.PUT and known and not call.done:
             return None if fits or call.found[0] != state[0] else state
         if known and (call.done, call.found) != (fits, after):
             return None
@@ -70,7 +70,7 @@ class RegisterModel:
 UNSEEN = '?'
 
 
-def blur(history: Iterable[Operation[Call]]) -> list[Operation[Call]]:
+def blur(history: Iterable[TimedOperation[RegisterCall]]) -> list[TimedOperation[RegisterCall]]:
     """
     Return an equivalent history that is faster to check for linearizability.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.storm import Report, run_seed
+from swarm_consensus.simulation.storm import StormReport, run_seed
 
 BEYOND_HELP = 'too many voters lost their logs, so that nobody may lead\n'
 
@@ -13,7 +13,7 @@ def command(seed: int) -> str:
     return f'swarm simulate --seed {seed} --trace'
 
 
-def description(report: Report) -> str:
+def description(report: StormReport) -> str:
     """Return a summary of a successful run."""
     outcomes = ', '.join(f'{count} {name}' for name, count in sorted(report.outcomes.items()))
     return (
@@ -25,7 +25,7 @@ def description(report: Report) -> str:
     )
 
 
-def _shared(report: Report) -> str:
+def _shared(report: StormReport) -> str:
     if not report.shared:
         return ''
     return f'shared state: {report.shared} changes, settled to level {report.settled}\n'

@@ -11,18 +11,18 @@ from collections import OrderedDict
 from typing import Any
 
 from swarm_consensus.runtime.wire import MESSAGE_KINDS
-from swarm_consensus.transport.codec import Buffer, Codec, Item
+from swarm_consensus.transport.codec import BatchItem, Buffer, Codec
 
 # Cache size; larger than the number of batches that can be in flight.
 BATCHES_MAX = 1_000
 
 
-class SharedReading(Codec[Any]):
+class CachingCodec(Codec[Any]):
     """The message codec, with a cache of recently decoded batches."""
 
     def __init__(self) -> None:
         super().__init__(MESSAGE_KINDS)
-        self._read: OrderedDict[bytes, tuple[Item[Any], ...]] = OrderedDict()
+        self._read: OrderedDict[bytes, tuple[BatchItem[Any], ...]] = OrderedDict()
         # Messages of the batches that contain only broadcasts.
         self._for_all: dict[bytes, tuple[Any, ...]] = {}
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from random import Random
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.crdt import Action, Operation
+from swarm_consensus.protocols.crdt import Action, SharedOperation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.shared_events import SharedRequest, SharedResponse
@@ -34,7 +34,7 @@ class _Asked:
     """
 
     robot: str
-    operation: Operation
+    operation: SharedOperation
     disks: int
     told: bool = False
 
@@ -81,18 +81,18 @@ class Sharers:
             self._ask(robot, self._change(Probe(runtime)))
         self._think()
 
-    def _change(self, probe: Probe) -> Operation:
+    def _change(self, probe: Probe) -> SharedOperation:
         number = len(self._asked)
         choice = self._random.random()
         keys = [key for key in probe.shared_keys if key != COUNT]
         if choice < 0.2 and keys:
-            return Operation(Action.REMOVE, self._random.choice(keys))
+            return SharedOperation(Action.REMOVE, self._random.choice(keys))
         if choice < 0.5:
-            return Operation(Action.INCREMENT, COUNT, b'', self._random.randint(1, 3))
+            return SharedOperation(Action.INCREMENT, COUNT, b'', self._random.randint(1, 3))
         action = self._random.choice([Action.PUT, Action.ASSIGN, Action.ADD, Action.GROW])
-        return Operation(action, f'k/{number}', b'%d' % number)
+        return SharedOperation(action, f'k/{number}', b'%d' % number)
 
-    def _ask(self, robot: str, operation: Operation) -> None:
+    def _ask(self, robot: str, operation: SharedOperation) -> None:
         key = len(self._asked)
         disks = self._world.disk(robot).replaced
         self._asked[key] = _Asked(robot, operation, disks)

@@ -18,7 +18,7 @@ CHUNK = 8
 
 
 @value
-class Outcome:
+class SeedOutcome:
     """
     The result of one seed.
 
@@ -31,39 +31,39 @@ class Outcome:
     totals: dict[str, int] = field(default_factory=dict)
 
 
-def outcome_of(seed: int) -> Outcome:
+def outcome_of(seed: int) -> SeedOutcome:
     """Run a seed of the storm."""
     try:
         report = Storm(seed).run()
     except Exception as error:  # noqa: BLE001 - whatever a seed breaks is its finding
-        return Outcome(seed, f'{type(error).__name__}: {error}')
+        return SeedOutcome(seed, f'{type(error).__name__}: {error}')
     totals = {
         'entries committed': report.committed,
         'operations of clients': report.operations,
         'crashes': report.crashes,
         'steps of robots': report.steps,
     }
-    return Outcome(seed, '', totals)
+    return SeedOutcome(seed, '', totals)
 
 
-def agreed_outcome_of(seed: int) -> Outcome:
+def agreed_outcome_of(seed: int) -> SeedOutcome:
     """Run a seed of the agreement against its adversary."""
     report, error, _ = arena.run_seed(seed)
     if report is None:
-        return Outcome(seed, f'{type(error).__name__}: {error}')
+        return SeedOutcome(seed, f'{type(error).__name__}: {error}')
     totals = {
         'epochs agreed': report.plan.epochs,
         'robots that lied': len(report.plan.liars),
         'reboots': report.reboots,
         'messages delivered': report.steps,
     }
-    return Outcome(seed, '', totals)
+    return SeedOutcome(seed, '', totals)
 
 
 @contextmanager
 def soak(
-    first: int, count: int, jobs: int, run: Callable[[int], Outcome] = outcome_of
-) -> Iterator[Iterator[Outcome]]:
+    first: int, count: int, jobs: int, run: Callable[[int], SeedOutcome] = outcome_of
+) -> Iterator[Iterator[SeedOutcome]]:
     """
     Run the seeds `first` to `first + count - 1`.
 
@@ -85,6 +85,6 @@ def soak(
             pool.shutdown(wait=False, cancel_futures=True)
 
 
-def _outcomes(run: Callable[[int], Outcome], seeds: range) -> list[Outcome]:
+def _outcomes(run: Callable[[int], SeedOutcome], seeds: range) -> list[SeedOutcome]:
     with tamed_garbage_collector():
         return [run(seed) for seed in seeds]

@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.missions import Delivery, Mission, Registry
 from swarm_consensus.missions.payload import pack, unpack
 from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT
-from swarm_consensus.protocols.missions.operations import Begin, EndKind
+from swarm_consensus.protocols.missions.operations import BeginMission, EndKind
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.goal_journal import GoalJournal
@@ -40,11 +40,11 @@ def registry(_robot: str) -> Registry:
     return Registry({'trip': trip}, {ACTION: lambda context, seconds: None})
 
 
-def random_trip(name: str, robots: tuple[str, ...], random: Random) -> Begin:
+def random_trip(name: str, robots: tuple[str, ...], random: Random) -> BeginMission:
     """Return the operation that starts a mission of three random steps."""
     choices = ('', ANY_ROBOT, *robots), (1, 2, ENDLESS_S), [*map(int, Delivery)], (0, 3)
     steps = [[random.choice(list(each)) for each in choices] for _ in range(3)]
-    return Begin(name, 'trip', pack(steps, 'the steps'))
+    return BeginMission(name, 'trip', pack(steps, 'the steps'))
 
 
 @dataclass(slots=True)

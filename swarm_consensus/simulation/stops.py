@@ -14,7 +14,7 @@ from functools import partial
 from random import Random
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.missions.operations import Cancel
+from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.protocols.stop import Motion, Stop, VelocityGate
 from swarm_consensus.protocols.values import value
@@ -272,7 +272,7 @@ class StopStorm(Observer):
         if random.random() < 0.25:
             self._begin_mission(robot)
         elif random.random() < 0.15:
-            self._change_mission(robot, Cancel(random.choice(self._missions), 'enough'))
+            self._change_mission(robot, CancelMission(random.choice(self._missions), 'enough'))
         what = random.randrange(10)
         if what < 3:
             self._ask(robot, stop=True, timeout_ns=random.choice((0, SECOND, 3 * SECOND)))
@@ -328,7 +328,7 @@ class StopStorm(Observer):
         self._release(world.robots[-1])
         self._until('all go on', lambda: all(b.speed > 0 for b in self._bodies.values()))
         for mission in self._missions:
-            self._change_mission(world.robots[0], Cancel(mission, 'enough'))
+            self._change_mission(world.robots[0], CancelMission(mission, 'enough'))
         self._until('all missions end', lambda: not any(p.missions for p in self._probes.values()))
         self._until('all goals end', lambda: not any(s.goals for s in self._servers.values()))
         told = [each for answer in self._answers.values() for each in answer.robots]

@@ -32,7 +32,7 @@ HEALED_STEP_NS = SECOND // 5
 
 
 @value
-class Report:
+class StormReport:
     """
     Statistics of a run that passed all checks.
 
@@ -112,7 +112,7 @@ class Storm:
             self._plan.sharers, self.world, self._plan.think_ns, Random(f'{seed}/sharers')
         )
 
-    def run(self) -> Report:
+    def run(self) -> StormReport:
         """
         Run to the end.
 
@@ -137,7 +137,7 @@ class Storm:
             # settlements, which require the log.
             self._share()
         facts = self._checker.facts
-        return Report(
+        return StormReport(
             seed=self._seed,
             digest='' if self._trace is None else self._trace.digest,
             robots=len(world.robots),
@@ -238,7 +238,7 @@ class Storm:
         return ''
 
 
-def run_seed(seed: int, lines_max: int = 0) -> tuple[Report | None, Exception | None, Trace]:
+def run_seed(seed: int, lines_max: int = 0) -> tuple[StormReport | None, Exception | None, Trace]:
     """
     Run a seed.
 

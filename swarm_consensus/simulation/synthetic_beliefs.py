@@ -28,7 +28,7 @@ LAST_S = 3.0
 
 
 @value
-class Seen:
+class SyntheticObservation:
     """
     An object and the robots' observations of it.
 
@@ -100,7 +100,7 @@ class SyntheticBeliefs:
         self._period_ns = round(period_s * SECOND)
         self._until_ns = 0
         self._number = 0
-        self.seen: dict[str, Seen] = {}
+        self.seen: dict[str, SyntheticObservation] = {}
         self.decisions = Decisions()
         swarm.listen(self.decisions)
 
@@ -157,7 +157,7 @@ class SyntheticBeliefs:
             seen = BeliefSeen(subject, policy.labels_hash, belief, 0)
             late_ns = round(self._random.uniform(0.0, LATE_S_MAX) * SECOND)
             world.at(world.now_ns + late_ns, _Sight(self._swarm, robot, seen))
-        self.seen[subject] = Seen(
+        self.seen[subject] = SyntheticObservation(
             subject, labels[truth], tuple(alone), labels[_best(sums)], world.now_ns
         )
 

@@ -13,7 +13,7 @@ from swarm_consensus.protocols.raft import HardState
 from swarm_consensus.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.storage.folder import storage_error, sync_folder
 from swarm_consensus.storage.record_rows import RecordChange, RecordRows
-from swarm_consensus.storage.rows import SCHEMA, SCHEMA_VERSION, State, boot_row, identity_row
+from swarm_consensus.storage.rows import SCHEMA, SCHEMA_VERSION, StateRow, boot_row, identity_row
 from swarm_consensus.storage.wal import FRAME_HEADER_BYTES, HEADER_BYTES
 
 DATABASE_FILE = 'log.sqlite'
@@ -75,7 +75,7 @@ def create_database(
         put_records(connection, records)
         connection.execute(
             'INSERT INTO state VALUES (0, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
-            State(HardState(lost=lost), records=records.checksum).row(),
+            StateRow(HardState(lost=lost), records=records.checksum).row(),
         )
         connection.execute(f'PRAGMA application_id = {APPLICATION_ID}')
         connection.execute(f'PRAGMA user_version = {SCHEMA_VERSION}')

@@ -38,7 +38,7 @@ class OnDamage(Enum):
     REJOIN = 'rejoin'  # move it aside and rejoin as a robot that lost its log
 
 
-class Place(Protocol):
+class StorageLocation(Protocol):
     """The location of one robot's storage: a `SqlitePlace` or a `MemoryDisk`."""
 
     def open(self) -> Storage:
@@ -116,7 +116,7 @@ class Opened:
 
 
 def open_recovering(
-    place: Place,
+    place: StorageLocation,
     *,
     robot: str,
     now_ms: int,
@@ -168,7 +168,7 @@ def _opened(storage: Storage, recovered: Recovered, notice: str, before: int = 0
     )
 
 
-def _begin(place: Place, now_ms: int) -> tuple[Storage, Recovered, int]:
+def _begin(place: StorageLocation, now_ms: int) -> tuple[Storage, Recovered, int]:
     storage = place.open()
     try:
         before = storage.last_boot

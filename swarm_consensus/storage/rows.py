@@ -65,7 +65,7 @@ class RowError(Exception):
 
 
 @value
-class State:
+class StateRow:
     """
     The row of `state`.
 
@@ -97,7 +97,7 @@ class State:
                 checksum)  # fmt: skip
 
 
-def read_state(rows: Sequence[Row]) -> State:
+def read_state(rows: Sequence[Row]) -> StateRow:
     """
     Return the state.
 
@@ -107,7 +107,7 @@ def read_state(rows: Sequence[Row]) -> State:
     (row,) = _only(rows)
     term, vote, lost, *numbers, _ = row
     try:
-        state = State(HardState(term, vote, lost), *numbers)  # type: ignore[arg-type]
+        state = StateRow(HardState(term, vote, lost), *numbers)  # type: ignore[arg-type]
         intact = state.row() == row
     except (struct.error, AttributeError, TypeError):
         intact = False
@@ -174,7 +174,7 @@ def snapshot_row(snapshot: Snapshot) -> Row:
     return mark.index, mark.term, membership, snapshot.data, checksum
 
 
-def read_snapshot(rows: Sequence[Row], state: State) -> Snapshot | None:
+def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     """
     Return the snapshot that belongs to a state.
 

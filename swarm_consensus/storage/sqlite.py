@@ -54,7 +54,7 @@ from swarm_consensus.storage.rows import (
     SCHEMA_VERSION,
     Row,
     RowError,
-    State,
+    StateRow,
     boot_row,
     committed_row,
     read_boot,
@@ -334,7 +334,7 @@ class SqliteStorage:
         entry, _ = self._checked(self._chain_at(self._state, index - 1), *row)
         return entry.term
 
-    def _chain_at(self, state: State, index: int) -> int:
+    def _chain_at(self, state: StateRow, index: int) -> int:
         """Return the chain at a stored entry, or at the mark of the snapshot."""
         if index == state.mark_index:
             return state.mark_chain
@@ -349,8 +349,8 @@ class SqliteStorage:
     # -- writing ------------------------------------------------------------------------------
 
     def _put_snapshot(
-        self, connection: sqlite3.Connection, state: State, snapshot: Snapshot, stays: bool
-    ) -> State:
+        self, connection: sqlite3.Connection, state: StateRow, snapshot: Snapshot, stays: bool
+    ) -> StateRow:
         row = snapshot_row(snapshot)
         checksum = row[-1]
         assert isinstance(checksum, int)
@@ -369,8 +369,8 @@ class SqliteStorage:
         )  # fmt: skip
 
     def _put_entries(
-        self, connection: sqlite3.Connection, state: State, entries: tuple[Entry, ...]
-    ) -> State:
+        self, connection: sqlite3.Connection, state: StateRow, entries: tuple[Entry, ...]
+    ) -> StateRow:
         first_index = entries[0].index
         chain = self._chain_at(state, first_index - 1)
         if first_index <= state.last_index:
@@ -382,7 +382,7 @@ class SqliteStorage:
         connection.executemany('INSERT INTO entry VALUES (?, ?, ?, ?, ?)', rows)
         return replace(state, last_index=entries[-1].index, chain=chain)
 
-    def _keep_committed(self, connection: sqlite3.Connection, state: State) -> None:
+    def _keep_committed(self, connection: sqlite3.Connection, state: StateRow) -> None:
         self._committed_age = 0
         index = min(self._committed, state.last_index)
         if index <= max(self._committed_kept, state.mark_index):
@@ -391,7 +391,7 @@ class SqliteStorage:
         connection.execute('REPLACE INTO committed VALUES (0, ?, ?, ?)', committed_row(index, term))
         self._committed_kept = index
 
-    def _sweep(self, connection: sqlite3.Connection, state: State, added: int) -> int:
+    def _sweep(self, connection: sqlite3.Connection, state: StateRow, added: int) -> int:
         """Delete some rows covered by the snapshot; return the first index that may remain."""
         if self._swept > state.mark_index:
             return self._swept

@@ -32,7 +32,7 @@ _MALFORMED = (ValueError, msgspec.MsgspecError, RecursionError, OverflowError)
 
 
 @value
-class Item(Generic[MessageT]):
+class BatchItem(Generic[MessageT]):
     """
     One message of a batch, with its kind and receivers.
 
@@ -184,7 +184,7 @@ class Codec(Generic[MessageT]):
         except _MALFORMED as error:
             raise MalformedError(_short(error)) from error
 
-    def inspect_batch(self, data: Buffer) -> tuple[Item[MessageT], ...]:
+    def inspect_batch(self, data: Buffer) -> tuple[BatchItem[MessageT], ...]:
         """
         Return every message of a batch with its kind and receivers, for inspection.
 
@@ -192,7 +192,7 @@ class Codec(Generic[MessageT]):
         """
         try:
             return tuple(
-                Item(self._kind(item), item.to, self._open(item)) for item in self._items(data)
+                BatchItem(self._kind(item), item.to, self._open(item)) for item in self._items(data)
             )
         except _MALFORMED as error:
             raise MalformedError(_short(error)) from error

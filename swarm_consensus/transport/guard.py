@@ -36,7 +36,7 @@ _MARK = bytes((MARK,))
 NAME_CHARACTERS_MAX = 256
 
 
-class Verdict(Enum):
+class FrameVerdict(Enum):
     """The outcome of checking a frame; the value names the incremented counter, if any."""
 
     ACCEPTED = 'accepted'
@@ -60,7 +60,7 @@ class Contact(Enum):
 
 
 # Cached because Enum member lookup is slow and this runs for every frame.
-_ACCEPTED, _NOT_FOR_US, _SAME = Verdict.ACCEPTED, Verdict.NOT_FOR_US, Contact.SAME
+_ACCEPTED, _NOT_FOR_US, _SAME = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.SAME
 
 
 @value
@@ -83,7 +83,7 @@ class Receipt(Generic[MessageT]):
     :param direct: whether it arrived as a single direct frame.
     """
 
-    verdict: Verdict
+    verdict: FrameVerdict
     sender: str = ''
     messages: tuple[MessageT, ...] = ()
     contact: Contact | None = None
@@ -184,37 +184,39 @@ class Guard(Generic[MessageT]):
         own_name = header.sender == self._robot
         right_swarm = header.version == VERSION and header.swarm == self._swarm
         if right_swarm and own_name and header.nonce == self._nonce:
-            return Receipt(Verdict.OWN)
+            return Receipt(FrameVerdict.OWN)
         self.counters.received += 1
         self.counters.received_bytes += len(batch)
         if not right_swarm:
-            return self._drop(Verdict.FOREIGN)
+            return self._drop(FrameVerdict.FOREIGN)
         if own_name:
             return self._impostor(header, batch, signature)
         if header.sender not in self._robots and not self._admits(header.sender):
-            return self._drop(Verdict.STRANGER)
+            return self._drop(FrameVerdict.STRANGER)
         # Compare with the smallest limit first, which almost all frames are below.
         size = len(batch)
         if size > self._agreement_bytes_max and size > self._bytes_max(header.traffic_class):
-            return self._drop(Verdict.OVERSIZE)
+            return self._drop(FrameVerdict.OVERSIZE)
         if header.to and header.to not in self._for_us:
             return self._overheard(header, batch, signature)
         if not 0 <= header.traffic_class < _CLASSES or header.sequence < 1:
-            return self._drop(Verdict.MALFORMED, 'traffic class or sequence number out of range')
+            return self._drop(
+                FrameVerdict.MALFORMED, 'traffic class or sequence number out of range'
+            )
         peer = self._peers.get(header.sender)
         if peer is not None and self._used(peer, header):
-            return self._drop(Verdict.REPLAYED)
+            return self._drop(FrameVerdict.REPLAYED)
         witness = None
         if self._verifier is not None:
             if not self._verifier.signed(header, batch, signature):
-                return self._drop(Verdict.FORGED)
+                return self._drop(FrameVerdict.FORGED)
             witness = Frame(header, batch, signature)
         try:
             messages = self._decode(header, batch)
         except OversizeError as error:
-            return self._drop(Verdict.OVERSIZE, str(error))
+            return self._drop(FrameVerdict.OVERSIZE, str(error))
         except MalformedError as error:
-            return self._drop(Verdict.MALFORMED, str(error))
+            return self._drop(FrameVerdict.MALFORMED, str(error))
         return self._accept(peer, header, messages, witness)
 
     def assembled(self, header: FrameHeader, whole: bytes) -> Receipt[MessageT]:
@@ -300,26 +302,26 @@ class Guard(Generic[MessageT]):
         verifier = self._verifier
         vouched = verifier is None or header.to == header.sender
         if vouched and verifier is not None and not verifier.signed(header, batch, signature):
-            return self._drop(Verdict.FORGED)
+            return self._drop(FrameVerdict.FORGED)
         self.counters.not_for_us += 1
         return Receipt(_NOT_FOR_US, vouched=vouched)
 
     def _impostor(self, header: FrameHeader, batch: bytes, signature: bytes) -> Receipt[MessageT]:
         if self._verifier is not None:
             if len(batch) > self._bytes_max(header.traffic_class):
-                return self._drop(Verdict.OVERSIZE)
+                return self._drop(FrameVerdict.OVERSIZE)
             if not self._verifier.signed(header, batch, signature):
-                return self._drop(Verdict.FORGED)
+                return self._drop(FrameVerdict.FORGED)
         self.counters.impostor += 1
         claims: tuple[MessageT, ...] = ()
         if len(batch) <= self._frame_bytes_max:
             try:
                 claims = self._decode(header, batch)
             except MalformedError as error:
-                return Receipt(Verdict.IMPOSTOR, reason=str(error))
-        return Receipt(Verdict.IMPOSTOR, claims=claims)
+                return Receipt(FrameVerdict.IMPOSTOR, reason=str(error))
+        return Receipt(FrameVerdict.IMPOSTOR, claims=claims)
 
-    def _drop(self, verdict: Verdict, reason: str = '') -> Receipt[MessageT]:
+    def _drop(self, verdict: FrameVerdict, reason: str = '') -> Receipt[MessageT]:
         name = verdict.value
         setattr(self.counters, name, getattr(self.counters, name) + 1)
         return Receipt(verdict, reason=reason)

@@ -17,7 +17,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey, Ed25519PublicKey
 
 from swarm_consensus.protocols.bounds import UNSIGNED_64, Bounds
-from swarm_consensus.protocols.fusion.messages import Item
+from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.protocols.values import value
 from swarm_consensus.transport.frame import AGREEMENT_BYTES_MAX, Frame, FrameHeader
 
@@ -117,7 +117,7 @@ def signed_bytes(header: FrameHeader, batch: bytes) -> bytes:
         raise ValueError(f'{header}: {error}') from error
 
 
-def signed_item_bytes(swarm: int, item: Item) -> bytes:
+def signed_item_bytes(swarm: int, item: RelayItem) -> bytes:
     """
     Return the bytes that an item's signature covers: everything but its travel time.
 
@@ -160,7 +160,7 @@ class Signer:
         """Return the signature of a frame, 64 bytes."""
         return self._key.sign(signed_bytes(header, batch))
 
-    def sign_item(self, swarm: int, item: Item) -> bytes:
+    def sign_item(self, swarm: int, item: RelayItem) -> bytes:
         """Return the 64-byte signature of an item, ignoring its existing signature."""
         return self._key.sign(signed_item_bytes(swarm, item))
 
@@ -193,7 +193,7 @@ class Verifier:
         except ValueError:
             return False
 
-    def signed_item(self, swarm: int, item: Item) -> bool:
+    def signed_item(self, swarm: int, item: RelayItem) -> bool:
         """Return whether an item has a valid signature from its named origin; never raises."""
         try:
             return self._verify(item.origin, item.signature, signed_item_bytes(swarm, item))

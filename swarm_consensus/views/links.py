@@ -7,7 +7,7 @@ from itertools import combinations
 from types import MappingProxyType
 
 from swarm_consensus.runtime.events import RobotStatus
-from swarm_consensus.views.values import Hearing, Link, LinkRow
+from swarm_consensus.views.values import LinkDirection, LinkRow, LinkView
 
 # hears[a] is the set of robots whose frames a receives. A robot without an entry has no fresh
 # status, so its set is unknown.
@@ -28,7 +28,7 @@ def quiet_peers(status: RobotStatus) -> set[str]:
     return {peer.robot for peer in status.peers if peer.alive} - linked
 
 
-def links(robots: Collection[str], hears: Hears, quiet: Hears = _NO_PEERS) -> tuple[Link, ...]:
+def links(robots: Collection[str], hears: Hears, quiet: Hears = _NO_PEERS) -> tuple[LinkView, ...]:
     """
     Return the known links: those with a fresh status from at least one end.
 
@@ -44,8 +44,14 @@ def links(robots: Collection[str], hears: Hears, quiet: Hears = _NO_PEERS) -> tu
             if one in hears
         ]
         if ways and None not in ways:
-            hearing = Hearing.BOTH if all(ways) else Hearing.ONE_WAY if any(ways) else Hearing.NONE
-            found.append(Link(first, second, hearing))
+            hearing = (
+                LinkDirection.BOTH
+                if all(ways)
+                else LinkDirection.ONE_WAY
+                if any(ways)
+                else LinkDirection.NONE
+            )
+            found.append(LinkView(first, second, hearing))
     return tuple(found)
 
 
@@ -61,7 +67,7 @@ def parts(
     :returns: (partitions, unreachable robots); largest partition first, each sorted by name.
     """
     known = links(robots, hears, quiet)
-    pairs = [(link.first, link.second) for link in known if link.hearing is Hearing.BOTH]
+    pairs = [(link.first, link.second) for link in known if link.hearing is LinkDirection.BOTH]
     # If neither a robot nor any neighbour has a fresh status, only membership data can place it.
     unplaced = {*robots} - {*hears} - {end for link in known for end in (link.first, link.second)}
     pairs += [(one, other) for one, peers in quiet.items() for other in peers if other in unplaced]

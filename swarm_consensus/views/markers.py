@@ -16,7 +16,7 @@ import zlib
 from swarm_consensus.protocols.values import value
 from swarm_consensus.views.places import Place, places
 from swarm_consensus.views.text import headline, plain
-from swarm_consensus.views.values import Hearing, RobotRow, Snapshot, Subject, TaskLine
+from swarm_consensus.views.values import LinkDirection, RobotRow, SubjectView, SwarmView, TaskLine
 
 # With more robots, only faulty links are drawn.
 LINKS_DRAWN_ROBOTS_MAX = 40
@@ -50,7 +50,7 @@ class Shape(Enum):
 
 
 @value
-class Color:
+class MarkerColor:
     """An RGBA colour with components from 0 to 1."""
 
     red: float
@@ -58,26 +58,26 @@ class Color:
     blue: float
     alpha: float = 1.0
 
-    def faded(self, alpha: float) -> Color:
+    def faded(self, alpha: float) -> MarkerColor:
         """Return the same colour with the given opacity."""
-        return Color(self.red, self.green, self.blue, alpha)
+        return MarkerColor(self.red, self.green, self.blue, alpha)
 
 
-BLUE = Color(0.22, 0.53, 0.90)
-GREEN = Color(0.29, 0.76, 0.42)
-AMBER = Color(0.83, 0.65, 0.17)
-RED = Color(1.0, 0.42, 0.37)
-GREY = Color(0.61, 0.60, 0.58)
-WHITE = Color(0.93, 0.92, 0.91)
+BLUE = MarkerColor(0.22, 0.53, 0.90)
+GREEN = MarkerColor(0.29, 0.76, 0.42)
+AMBER = MarkerColor(0.83, 0.65, 0.17)
+RED = MarkerColor(1.0, 0.42, 0.37)
+GREY = MarkerColor(0.61, 0.60, 0.58)
+WHITE = MarkerColor(0.93, 0.92, 0.91)
 # The colour-blind safe palette of Okabe and Ito; it repeats for further labels.
 LABELS = (
-    Color(0.34, 0.71, 0.91),
-    Color(0.90, 0.62, 0.0),
-    Color(0.0, 0.62, 0.45),
-    Color(0.94, 0.89, 0.26),
-    Color(0.80, 0.47, 0.65),
-    Color(0.84, 0.37, 0.0),
-    Color(0.0, 0.45, 0.70),
+    MarkerColor(0.34, 0.71, 0.91),
+    MarkerColor(0.90, 0.62, 0.0),
+    MarkerColor(0.0, 0.62, 0.45),
+    MarkerColor(0.94, 0.89, 0.26),
+    MarkerColor(0.80, 0.47, 0.65),
+    MarkerColor(0.84, 0.37, 0.0),
+    MarkerColor(0.0, 0.45, 0.70),
 )
 _STATES = {'alive': BLUE, 'suspect': AMBER, 'dead': RED, 'left': GREY, 'unknown': GREY}
 _TASKS = {'OPEN': WHITE, 'AWARDED': AMBER, 'STARTED': BLUE, 'STOPPING': RED}
@@ -100,13 +100,13 @@ class Marker:
     shape: Shape
     at: Place
     size_m: Place
-    color: Color
+    color: MarkerColor
     points: tuple[Place, ...] = ()
     text: str = ''
 
 
 def markers(
-    snapshot: Snapshot,
+    snapshot: SwarmView,
     known: Mapping[str, Place],
     size_m: float,
     moved: Mapping[str, Place] = MappingProxyType({}),
@@ -130,7 +130,7 @@ def _words(text: str) -> str:
     return shown
 
 
-def label_color(subject: Subject, choice: str) -> Color:
+def label_color(subject: SubjectView, choice: str) -> MarkerColor:
     """Return the colour of a subject's label, or white for an unknown label."""
     if choice not in subject.labels:
         return WHITE
@@ -138,7 +138,7 @@ def label_color(subject: Subject, choice: str) -> Color:
 
 
 class _Drawing:
-    def __init__(self, snapshot: Snapshot, at: Mapping[str, Place], size_m: float) -> None:
+    def __init__(self, snapshot: SwarmView, at: Mapping[str, Place], size_m: float) -> None:
         self._snapshot = snapshot
         self._at = at
         self._size = size_m
@@ -163,14 +163,19 @@ class _Drawing:
         key: tuple[str, ...],
         at: Place,
         text: str,
-        color: Color,
+        color: MarkerColor,
         scale: float = 1.0,
     ) -> Marker:
         height = self._letter * scale
         return Marker(layer, key, Shape.TEXT, at, (0.0, 0.0, height), color, text=text)
 
     def _lines(
-        self, layer: str, key: tuple[str, ...], points: Sequence[Place], color: Color, shape: Shape
+        self,
+        layer: str,
+        key: tuple[str, ...],
+        points: Sequence[Place],
+        color: MarkerColor,
+        shape: Shape,
     ) -> Marker:
         size = (self._line, 0.0, 0.0)
         return Marker(layer, key, shape, (0.0, 0.0, 0.0), size, color, tuple(points))
@@ -242,9 +247,9 @@ class _Drawing:
             ends = self._at.get(link.first), self._at.get(link.second)
             if ends[0] is None or ends[1] is None:
                 continue
-            if link.hearing is Hearing.BOTH and few:
+            if link.hearing is LinkDirection.BOTH and few:
                 both += [ends[0], ends[1]]
-            elif link.hearing is Hearing.ONE_WAY:
+            elif link.hearing is LinkDirection.ONE_WAY:
                 one_way += _dashed(ends[0], ends[1])
         if both:
             yield self._lines('links', ('both',), both, BLUE.faded(0.6), Shape.LINES)
@@ -266,7 +271,7 @@ class _Drawing:
             yield from self._ring(('out of reach',), snapshot.out_of_reach, text, GREY)
 
     def _ring(
-        self, key: tuple[str, ...], robots: Sequence[str], text: str, color: Color
+        self, key: tuple[str, ...], robots: Sequence[str], text: str, color: MarkerColor
     ) -> Iterator[Marker]:
         within = [self._at[robot] for robot in robots if robot in self._at]
         if not within:
@@ -386,7 +391,7 @@ class _Drawing:
             yield self._lines('objects', ('in a second',), ways, WHITE, Shape.LINES)
 
 
-def _object_color(label: str) -> Color:
+def _object_color(label: str) -> MarkerColor:
     """Return a stable colour for a label, independent of the other labels."""
     return LABELS[zlib.crc32(label.encode()) % len(LABELS)] if label else WHITE
 

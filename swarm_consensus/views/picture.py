@@ -18,15 +18,15 @@ from swarm_consensus.views.links import (
     progress_problems,
     quiet_peers,
 )
-from swarm_consensus.views.subjects import Subjects
+from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
 from swarm_consensus.views.values import (
     DetectorRow,
     DetectorState,
     ObjectLine,
     RobotRow,
-    Snapshot,
-    Work,
+    SwarmView,
+    WorkView,
 )
 
 SECOND = 1_000_000_000
@@ -68,9 +68,9 @@ class Picture:
     def clear(self) -> None:
         """Discard all state, in order to watch another swarm."""
         self._robots.clear()
-        self._subjects = Subjects(self._belief_age_max_ns)
+        self._subjects = SubjectViews(self._belief_age_max_ns)
         self._log = DecisionLog()
-        self._work = Work()
+        self._work = WorkView()
         self._objects: tuple[ObjectLine, ...] = ()
         self._odd_beliefs = 0
 
@@ -128,7 +128,7 @@ class Picture:
         ):
             self._odd_beliefs += 1
 
-    def tell_work(self, work: Work) -> None:
+    def tell_work(self, work: WorkView) -> None:
         """Store the tasks and missions reported by a robot."""
         self._work = work
 
@@ -140,7 +140,7 @@ class Picture:
 
     def look(
         self, now_ns: int, other_swarms: Sequence[str] = (), detectors: Sequence[DetectorRow] = ()
-    ) -> Snapshot:
+    ) -> SwarmView:
         """Return a snapshot of the swarm."""
         heard = {
             name: robot.status
@@ -181,7 +181,7 @@ class Picture:
             key=lambda status: (status.term, bool(status.leader), status.has_quorum),
             default=None,
         )
-        return Snapshot(
+        return SwarmView(
             swarm='' if newest is None else newest.swarm,
             leader='' if newest is None else newest.leader,
             term=0 if newest is None else newest.term,

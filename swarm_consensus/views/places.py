@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 import math
 from types import MappingProxyType
 
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 # x, y, z in metres.
 Place = tuple[float, float, float]
@@ -35,7 +35,7 @@ def circles(groups: Sequence[Collection[str]], spacing_m: float) -> dict[str, Pl
 
 
 def places(
-    snapshot: Snapshot,
+    snapshot: SwarmView,
     known: Mapping[str, Place],
     spacing_m: float,
     moved: Mapping[str, Place] = MappingProxyType({}),

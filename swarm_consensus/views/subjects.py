@@ -12,7 +12,7 @@ import numpy as np
 from swarm_consensus.decision.fusion import LOG_RATIO_MIN, fuse, normalise
 from swarm_consensus.decision.types import Decision
 from swarm_consensus.transport.hashes import labels_hash
-from swarm_consensus.views.values import Answer, BeliefRow, Subject
+from swarm_consensus.views.values import BeliefRow, RobotDecision, SubjectView
 
 SECOND = 1_000_000_000
 # Display limits; the most recently reported subjects are kept.
@@ -33,7 +33,7 @@ class _Told:
     answers: dict[str, Decision] = field(default_factory=dict)
 
 
-class Subjects:
+class SubjectViews:
     """
     The collected beliefs and decisions of all robots.
 
@@ -90,7 +90,7 @@ class Subjects:
         if known is None or _order(known) <= _order(decision):
             answers[robot] = decision
 
-    def look(self, heard: Collection[str], now_ns: int) -> tuple[Subject, ...]:
+    def look(self, heard: Collection[str], now_ns: int) -> tuple[SubjectView, ...]:
         """
         Return the state of all subjects, sorted by name.
 
@@ -101,7 +101,7 @@ class Subjects:
             for subject in sorted(self._told)
         )
 
-    def _look(self, subject: str, told: _Told, heard: Collection[str], now_ns: int) -> Subject:
+    def _look(self, subject: str, told: _Told, heard: Collection[str], now_ns: int) -> SubjectView:
         # If robots disagree on the labels, show the most common label list.
         robots = Counter(belief.labels_hash for belief in told.beliefs.values())
         newest = max(
@@ -150,7 +150,7 @@ class Subjects:
             answers, key=lambda robot: (robot in heard, _order(answers[robot])), default=None
         )
         choices = {answers[robot].choice for robot in answers if robot in heard}
-        return Subject(
+        return SubjectView(
             subject,
             labels,
             tuple(rows),
@@ -171,8 +171,8 @@ def _order(decision: Decision) -> tuple[int, int]:
     return decision.index, decision.revision
 
 
-def _answer(robot: str, decision: Decision) -> Answer:
-    return Answer(
+def _answer(robot: str, decision: Decision) -> RobotDecision:
+    return RobotDecision(
         robot,
         decision.choice,
         decision.confidence,

@@ -14,13 +14,13 @@ from swarm_consensus.runtime.sight import COMES, listed
 from swarm_consensus.views.values import (
     DetectorRow,
     DetectorState,
-    Hearing,
+    LinkDirection,
     LinkRow,
     ObjectLine,
     RobotRow,
-    Snapshot,
-    Subject,
-    Work,
+    SubjectView,
+    SwarmView,
+    WorkView,
 )
 
 # Row limits for a terminal; the dashboard shows everything.
@@ -72,7 +72,7 @@ def _amount(value: float) -> str:
     return f'{value:.0f} B/s'
 
 
-def headline(snapshot: Snapshot) -> str:
+def headline(snapshot: SwarmView) -> str:
     """Return a one-line summary of the swarm's state."""
     if not snapshot.swarm:
         return f'{NO_ROBOT} yet'
@@ -87,7 +87,7 @@ def headline(snapshot: Snapshot) -> str:
     return plain(', '.join(words))
 
 
-def network(snapshot: Snapshot) -> list[str]:
+def network(snapshot: SwarmView) -> list[str]:
     """Return lines that describe partitions and broken links."""
     lines = []
     if len(snapshot.parts) > 1:
@@ -96,8 +96,8 @@ def network(snapshot: Snapshot) -> list[str]:
     if snapshot.out_of_reach:
         lines.append(f'out of reach: {" ".join(snapshot.out_of_reach)}')
     for hearing, words in (
-        (Hearing.NONE, 'do not hear each other'),
-        (Hearing.ONE_WAY, 'hear each other one way'),
+        (LinkDirection.NONE, 'do not hear each other'),
+        (LinkDirection.ONE_WAY, 'hear each other one way'),
     ):
         # Skip links between partitions and to unreachable robots, which are already reported.
         pairs = [
@@ -214,7 +214,7 @@ def _bar(share: float) -> str:
     return '\N{FULL BLOCK}' * round(max(0.0, min(1.0, share)) * _BAR)
 
 
-def subjects(found: Sequence[Subject]) -> Table:
+def subjects(found: Sequence[SubjectView]) -> Table:
     """Return the table of subjects, each with its beliefs below it."""
     table = _table('subjects', 'subject', 'says', 'answer', 'p', '', 'level', 'status')
     for each in found[:SUBJECTS_SHOWN]:
@@ -254,7 +254,7 @@ def subjects(found: Sequence[Subject]) -> Table:
     return table
 
 
-def decisions(snapshot: Snapshot) -> Table:
+def decisions(snapshot: SwarmView) -> Table:
     """Return the table of the newest decisions, the newest first."""
     table = _table(
         'decisions', 'time', 'subject', 'choice', 'p', 'status', 'voters', 'known', 'level', 'index'
@@ -276,7 +276,7 @@ def decisions(snapshot: Snapshot) -> Table:
     return table
 
 
-def work(found: Work) -> list[RenderableType]:
+def work(found: WorkView) -> list[RenderableType]:
     """Return the tables of tasks and missions, omitting empty ones."""
     shown: list[RenderableType] = []
     if found.problem:
@@ -327,7 +327,7 @@ def objects(found: Sequence[ObjectLine]) -> Table:
     return table
 
 
-def render(snapshot: Snapshot) -> RenderableType:
+def render(snapshot: SwarmView) -> RenderableType:
     """Render a whole snapshot."""
     good = snapshot.has_quorum and not snapshot.alarms
     shown: list[RenderableType] = [Text(headline(snapshot), 'bold green' if good else 'bold red')]

@@ -9,7 +9,7 @@ from enum import Enum
 from swarm_consensus.protocols.values import value
 
 
-class Hearing(Enum):
+class LinkDirection(Enum):
     """The directions in which frames pass between two robots, according to their reports."""
 
     BOTH = 'both'
@@ -18,7 +18,7 @@ class Hearing(Enum):
 
 
 @value
-class Link:
+class LinkView:
     """
     The connectivity of two robots, at least one of which has a fresh status.
 
@@ -27,7 +27,7 @@ class Link:
 
     first: str
     second: str
-    hearing: Hearing
+    hearing: LinkDirection
 
 
 @value
@@ -142,7 +142,7 @@ class BeliefRow:
 
     :param probabilities: probability of each label of the subject, in label order, under a flat
         prior.
-    :param fresh: whether it is recent enough to count in `Subject.together`.
+    :param fresh: whether it is recent enough to count in `SubjectView.together`.
     :param apart: whether more than half of the fresh beliefs favour one other label.
     """
 
@@ -156,7 +156,7 @@ class BeliefRow:
 
 
 @value
-class Answer:
+class RobotDecision:
     """The current decision on a subject, as reported by one robot."""
 
     robot: str
@@ -169,7 +169,7 @@ class Answer:
 
 
 @value
-class Subject:
+class SubjectView:
     """
     A subject with its beliefs and decisions.
 
@@ -184,8 +184,8 @@ class Subject:
     labels: tuple[str, ...]
     beliefs: tuple[BeliefRow, ...]
     together: tuple[float, ...]
-    answers: tuple[Answer, ...]
-    answer: Answer | None
+    answers: tuple[RobotDecision, ...]
+    answer: RobotDecision | None
     at_one: bool
 
 
@@ -243,7 +243,7 @@ class MissionLine:
 
 
 @value
-class Work:
+class WorkView:
     """
     Tasks and missions, as reported by one robot.
 
@@ -310,7 +310,7 @@ class DetectorRow:
 
 
 @value
-class Snapshot:
+class SwarmView:
     """
     The state of a swarm at one moment.
 
@@ -337,12 +337,12 @@ class Snapshot:
     has_quorum: bool
     quorum_size: int
     robots: tuple[RobotRow, ...]
-    links: tuple[Link, ...]
+    links: tuple[LinkView, ...]
     parts: tuple[tuple[str, ...], ...]
     out_of_reach: tuple[str, ...]
-    subjects: tuple[Subject, ...]
+    subjects: tuple[SubjectView, ...]
     decisions: tuple[DecisionLine, ...]
-    work: Work
+    work: WorkView
     alarms: tuple[str, ...]
     other_swarms: tuple[str, ...]
     objects: tuple[ObjectLine, ...] = ()

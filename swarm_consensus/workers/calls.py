@@ -39,7 +39,7 @@ _ENDS = {
 }
 
 
-class Call(Protocol):
+class WorkCall(Protocol):
     """A call in progress."""
 
     @property
@@ -57,7 +57,7 @@ class Call(Protocol):
         """Check whether the call is still in progress; call this periodically."""
 
 
-class Presence:
+class ServerPresence:
     """
     The availability of a server according to discovery.
 
@@ -90,7 +90,7 @@ class ActionCall:
     def __init__(
         self,
         client: ActionClient,
-        presence: Presence,
+        presence: ServerPresence,
         goal: Any,
         told: Told,
         feedback: Callable[[Any], None] | None = None,
@@ -159,14 +159,14 @@ class ActionCall:
             self._told(end, reason)
 
 
-class ServiceCall:
+class WorkServiceCall:
     """
     A service request. It cannot be cancelled, and ends with its response.
 
     A response with `success: false`, as in std_srvs/Trigger, is a failure.
     """
 
-    def __init__(self, client: Client, presence: Presence, request: Any, told: Told) -> None:
+    def __init__(self, client: Client, presence: ServerPresence, request: Any, told: Told) -> None:
         self.over = False
         self._presence = presence
         self._told = told

@@ -18,7 +18,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Located:
+class RobotLocation:
     """
     The pose of a robot in the map frame.
 
@@ -33,7 +33,7 @@ class Located:
     smooth: tuple[float, float, float]
 
 
-class Localization:
+class RobotLocator:
     """
     Tracker of one robot's pose.
 
@@ -74,7 +74,7 @@ class Localization:
             self._buffer, subscribe, self._problems, lambda _: None, resolve=node.resolve_topic_name
         )
 
-    def find(self) -> Located | str:
+    def find(self) -> RobotLocation | str:
         """Return the robot's pose, or the reason why it is unknown."""
         chains = [self._buffer.above(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
@@ -103,7 +103,7 @@ class Localization:
         if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
             # Ignore odometry that is missing, static or left at the identity.
             smooth = x_m, y_m, yaw
-        return Located(newest_ns, x_m, y_m, yaw, smooth)
+        return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
 
     def _pose(self, target: str, source: str, stamp_ns: int) -> tuple[float, float, float]:
         found = self._buffer.lookup(target, source, stamp_ns)

@@ -25,7 +25,7 @@ from sensor_msgs.msg import BatteryState
 from swarm_consensus.client import AssignedTask, ReportKind, SwarmClient, TaskEnd
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.composition.worker_parameters import NAV_WORKER_PARAMETERS
-from swarm_consensus.composition.works import ARGUMENTS, Way, Work
+from swarm_consensus.composition.works import ARGUMENTS, CallKind, Work
 from swarm_consensus.msg import StopState
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
@@ -36,18 +36,18 @@ from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX
 from swarm_consensus.protocols.task_execution import (
     DRIVE,
-    Begin,
     CallEnd,
     Duty,
     DutySettings,
-    Motion,
-    Outcome,
-    Plan,
-    Sight,
+    ExecutionInput,
+    ExecutionOutcome,
+    ExecutionPlan,
+    MotionHistory,
+    StartCall,
     TaskExecution,
 )
-from swarm_consensus.workers.calls import Call
-from swarm_consensus.workers.localization import Localization, Located
+from swarm_consensus.workers.calls import WorkCall
+from swarm_consensus.workers.localization import RobotLocation, RobotLocator
 from swarm_consensus.workers.navigator import Navigator
 from swarm_consensus.workers.work_clients import WorkClients
 from swarm_consensus.workers.worker_validation import validate_worker
@@ -71,13 +71,13 @@ STOP = QoSProfile(
 )
 
 _KINDS = {
-    Outcome.DONE: ReportKind.DONE,
-    Outcome.FAILED: ReportKind.FAILED,
-    Outcome.HANDED_BACK: ReportKind.STOPPED,
+    ExecutionOutcome.DONE: ReportKind.DONE,
+    ExecutionOutcome.FAILED: ReportKind.FAILED,
+    ExecutionOutcome.HANDED_BACK: ReportKind.STOPPED,
 }
 
 
-class Run:
+class ActiveTask:
     """
     A task in progress.
 
@@ -94,7 +94,7 @@ class Run:
         self.works = works
         self.execution = execution
         self.over = over
-        self.calls: dict[int, Call] = {}
+        self.calls: dict[int, WorkCall] = {}
         self.newest = DRIVE
         self.goals: list[tuple[float, float]] = []
 
@@ -116,8 +116,8 @@ class NavWorker(ManagedNode):
         self._entities: list[Callable[[], object]] = []
         self._client: SwarmClient | None = None
         self._serving: Any = None
-        self._run: Run | None = None
-        self._located: Located | str = ''
+        self._run: ActiveTask | None = None
+        self._located: RobotLocation | str = ''
         self._refusal: str | None = None
         self._active_s = math.inf
         # Reason why the robot must not move; '' if it may.
@@ -142,11 +142,11 @@ class NavWorker(ManagedNode):
                 unit=values['battery_unit'],
             )
         )
-        self._motion = Motion(self._now_ns())
+        self._motion = MotionHistory(self._now_ns())
         group = MutuallyExclusiveCallbackGroup()
         self._work_clients = WorkClients(self, works, group)
         self._entities.append(self._work_clients.destroy)
-        self._localization = Localization(
+        self._localization = RobotLocator(
             self,
             group,
             values['robot'] or self.get_namespace().rpartition('/')[2],
@@ -338,7 +338,7 @@ class NavWorker(ManagedNode):
             return TaskEnd(ReportKind.STOPPED, TAKEN_OVER)
         works = [self._works[name] for name in task.capabilities if name in self._works]
         execution = TaskExecution(self._plan(task, works), self._now_ns())
-        run = self._run = Run(task, works, execution, PollingFuture(self))
+        run = self._run = ActiveTask(task, works, execution, PollingFuture(self))
         self._steps.reset()
         stopped = False
         while execution.result is None:
@@ -349,7 +349,7 @@ class NavWorker(ManagedNode):
                 execution.stop(self._now_ns())
         self._run = None
         result = execution.result
-        if result.outcome is Outcome.DONE:
+        if result.outcome is ExecutionOutcome.DONE:
             self._duty.went_well()
         elif self._held:
             return TaskEnd(ReportKind.STOPPED, self._held)
@@ -358,7 +358,7 @@ class NavWorker(ManagedNode):
             self.get_logger().warning(f"task '{task.task}': {result.reason}")
         # If the swarm stopped the robot, it already has a better reason.
         reason = '' if stopped else result.reason
-        if result.outcome is not Outcome.DONE and isinstance(self._located, str):
+        if result.outcome is not ExecutionOutcome.DONE and isinstance(self._located, str):
             reason = f'{result.reason}; the robot was not seen to stop: {self._located}'
         return TaskEnd(_KINDS[result.outcome], reason)
 
@@ -371,11 +371,11 @@ class NavWorker(ManagedNode):
         if run.goals and math.dist(run.goals[-1], (task.x, task.y)) > self._near_m / 2:
             run.execution.follow()
 
-    def _plan(self, task: AssignedTask, works: Sequence[Work]) -> Plan:
+    def _plan(self, task: AssignedTask, works: Sequence[Work]) -> ExecutionPlan:
         values: Mapping[str, Any] = self._settings.values
         # Actions and services report completion; topics do not.
-        known = any(work.way is not Way.TOPIC for work in works)
-        return Plan(
+        known = any(work.way is not CallKind.TOPIC for work in works)
+        return ExecutionPlan(
             works=tuple(work.title for work in works),
             stay_ns=0 if known else round(task.work / values['rate'] * SECOND),
             opens_ns=round(task.opens_in * SECOND),
@@ -398,7 +398,7 @@ class NavWorker(ManagedNode):
             way_m = math.dist(here, (run.task.x, run.task.y))
         now_ns = self._now_ns()
         call = run.calls.get(run.newest)
-        sight = Sight(
+        sight = ExecutionInput(
             way_m=way_m,
             resting=self._motion.resting(now_ns),
             moved_ns=self._motion.moved_ns,
@@ -408,14 +408,14 @@ class NavWorker(ManagedNode):
             taken_over=self._navigator.taken_over,
         )
         for effect in run.execution.step(now_ns, sight):
-            if isinstance(effect, Begin):
+            if isinstance(effect, StartCall):
                 self._begin(run, effect.call)
             elif effect.call in run.calls:
                 run.calls[effect.call].cancel()
         if run.execution.result is not None and not run.over.done():
             run.over.set_result(None)
 
-    def _begin(self, run: Run, number: int) -> None:
+    def _begin(self, run: ActiveTask, number: int) -> None:
         """Start the navigation goal or a work call."""
         assert self._navigator is not None
         run.newest = number

@@ -21,7 +21,7 @@ from std_msgs.msg import Header
 
 from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.protocols.task_execution import CallEnd
-from swarm_consensus.workers.calls import ActionCall, Presence, Told
+from swarm_consensus.workers.calls import ActionCall, ServerPresence, Told
 from swarm_consensus.workers.nav2_errors import robot_fault
 
 NAME = 'navigate_to_pose'
@@ -57,7 +57,7 @@ class Navigator:
         self._now_ns = now_ns
         self._node = node
         self._client = ActionClient(node, NavigateToPose, NAME, callback_group=group)
-        self._presence = Presence(self._client.server_is_ready)
+        self._presence = ServerPresence(self._client.server_is_ready)
         self._cleared = False
         self._asked_s = -math.inf
         # Goals that may still be active; the last is current, the others were abandoned.

@@ -7,11 +7,17 @@ from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.composition.works import Way, Work
+from swarm_consensus.composition.works import CallKind, Work
 from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.protocols.task_execution import CallEnd
-from swarm_consensus.workers.calls import ActionCall, Call, Presence, ServiceCall, Told
+from swarm_consensus.workers.calls import (
+    ActionCall,
+    ServerPresence,
+    Told,
+    WorkCall,
+    WorkServiceCall,
+)
 from swarm_consensus.workers.worker_validation import message_of, type_of
 
 DEPTH = 10
@@ -23,12 +29,12 @@ class WorkClients:
     def __init__(self, node: ManagedNode, works: Iterable[Work], group: CallbackGroup) -> None:
         self._node = node
         self._group = group
-        self._calls: dict[str, Callable[[Mapping[str, Any], Told], Call | None]] = {}
+        self._calls: dict[str, Callable[[Mapping[str, Any], Told], WorkCall | None]] = {}
         self._destroy: list[Callable[[], object]] = []
         for work in works:
             self._calls[work.capability] = self._caller(work)
 
-    def begin(self, capability: str, arguments: Mapping[str, Any], told: Told) -> Call | None:
+    def begin(self, capability: str, arguments: Mapping[str, Any], told: Told) -> WorkCall | None:
         """
         Start the action, service call or publication.
 
@@ -47,9 +53,9 @@ class WorkClients:
         while self._destroy:
             self._destroy.pop()()
 
-    def _caller(self, work: Work) -> Callable[[Mapping[str, Any], Told], Call | None]:
+    def _caller(self, work: Work) -> Callable[[Mapping[str, Any], Told], WorkCall | None]:
         node, kind = self._node, type_of(work)
-        if work.way is Way.TOPIC:
+        if work.way is CallKind.TOPIC:
             publisher = node.create_lifecycle_publisher(kind, work.name, DEPTH)
             self._destroy.append(lambda: node.destroy_lifecycle_publisher(publisher))
 
@@ -58,18 +64,18 @@ class WorkClients:
                 told(CallEnd.SUCCEEDED, '')
 
             return publish
-        call: type[ActionCall | ServiceCall]
+        call: type[ActionCall | WorkServiceCall]
         client: Any
-        if work.way is Way.ACTION:
+        if work.way is CallKind.ACTION:
             client = ActionClient(node, kind, work.name, callback_group=self._group)
             self._destroy.append(client.destroy)
-            call, presence = ActionCall, Presence(client.server_is_ready)
+            call, presence = ActionCall, ServerPresence(client.server_is_ready)
         else:
             client = node.create_client(kind, work.name, callback_group=self._group)
             self._destroy.append(lambda: node.destroy_client(client))
-            call, presence = ServiceCall, Presence(client.service_is_ready)
+            call, presence = WorkServiceCall, ServerPresence(client.service_is_ready)
 
-        def begin(arguments: Mapping[str, Any], told: Told) -> Call | None:
+        def begin(arguments: Mapping[str, Any], told: Told) -> WorkCall | None:
             if not presence.there:
                 told(CallEnd.ROBOT_FAULT, 'nobody offers it')
                 return None

@@ -12,7 +12,7 @@ from importlib.util import find_spec
 from typing import Any
 
 from swarm_consensus.composition.topic_names import validate_topic
-from swarm_consensus.composition.works import ARGUMENTS, Way, Work, filled, works_from
+from swarm_consensus.composition.works import ARGUMENTS, CallKind, Work, filled, works_from
 from swarm_consensus.nodes.message_fields import fill
 
 # Arguments of the right types, to try the fields before there is a task.
@@ -41,7 +41,7 @@ def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
 def message_of(work: Work, arguments: Mapping[str, Any]) -> Any:
     """Return the goal, request or message of a work, filled with the arguments of a task."""
     kind = type_of(work)
-    form = {Way.ACTION: 'Goal', Way.SERVICE: 'Request'}.get(work.way)
+    form = {CallKind.ACTION: 'Goal', CallKind.SERVICE: 'Request'}.get(work.way)
     message = (getattr(kind, form) if form else kind)()
     fill(message, filled(work.fields, arguments))
     return message

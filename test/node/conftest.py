@@ -14,7 +14,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.swarm_processes import SHARED
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.client.features import Feature, Features
+from swarm_consensus.client.features import ClientAttribute, Features
 
 # To find a robot, and for its answer.
 LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
@@ -23,7 +23,9 @@ LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
 @pytest.fixture(scope='module', autouse=True)
 def patient_clients() -> Iterator[None]:
     """Calls of the Python client that name no timeout wait as long as tests do for all else."""
-    features = [each._methods for each in vars(Features).values() if isinstance(each, Feature)]
+    features = [
+        each._methods for each in vars(Features).values() if isinstance(each, ClientAttribute)
+    ]
     with pytest.MonkeyPatch.context() as patch:
         for kind in (SwarmClient, AsyncioSwarmClient, *features):
             for _, method in inspect.getmembers(kind, inspect.isfunction):

@@ -16,7 +16,7 @@ from swarm_consensus.client import MissionStatus, SwarmClient, TaskStatus
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.sim.gazebo.plan import Options, prepare
+from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
 
 pytestmark = pytest.mark.alone
 
@@ -97,7 +97,7 @@ def test_no_robot_moves_after_at_rest_or_after_the_shutdown(processes, tmp_path)
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE)
     (tmp_path / 'trips.py').write_text(MISSION)
-    plan = prepare(load_swarm(file), gazebo.require(), Options(), tmp_path)
+    plan = prepare(load_swarm(file), gazebo.require(), GazeboOptions(), tmp_path)
     # The world and its navigators outlive the swarm, as a robot's base and Nav2 do.
     commands = node_commands([each for each in plan.nodes if not each.robot], tmp_path)
     with Supervisor([*commands, *plan.programs], on_line=print) as world, NodeProbe('/') as probe:

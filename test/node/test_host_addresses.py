@@ -20,7 +20,7 @@ from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.composition.middleware import FASTDDS_PROFILES, without_shared_memory
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 from swarm_consensus.nodes import host_addresses
 from swarm_consensus.nodes.host_addresses import LOOK_S, LOOKS, AddressWatch, reaches_out
 from swarm_consensus.nodes.managed import ManagedNode
@@ -181,7 +181,7 @@ def test_static_peers_are_other_hosts(monkeypatch, reach, peers, only_here, out)
 def test_a_profile_that_stands_for_localhost_reaches_no_other_host(monkeypatch, tmp_path):
     for name in FASTDDS_PROFILES:
         monkeypatch.delenv(name, raising=False)
-    network = Network(0, 'localhost', (), '', 'rmw_fastrtps_cpp', 'default')
+    network = NetworkSettings(0, 'localhost', (), '', 'rmw_fastrtps_cpp', 'default')
     for name, text in network_variables(without_shared_memory(network), tmp_path).items():
         monkeypatch.setenv(name, text)
     assert os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] == 'SYSTEM_DEFAULT'

@@ -23,7 +23,7 @@ from cyclonedds.pub import DataWriter  # noqa: E402
 from cyclonedds.sub import DataReader  # noqa: E402
 from cyclonedds.topic import Topic  # noqa: E402
 
-from swarm_consensus.examples.dds_member import PASSING, Member  # noqa: E402
+from swarm_consensus.examples.dds_member import PASSING, DdsMember  # noqa: E402
 
 OFTEN = (
     '<CycloneDDS><Domain><Discovery><SPDPInterval>0.3 s</SPDPInterval></Discovery></Domain>'
@@ -48,11 +48,11 @@ class Reply(IdlStruct, typename='swarm_consensus::srv::dds_::Read_Response_'):
 
 
 @pytest.fixture
-def member(ros_environment, monkeypatch) -> Iterator[Member]:
+def member(ros_environment, monkeypatch) -> Iterator[DdsMember]:
     """Has the status of robot_9."""
     # It is there first, and Fast DDS does not ask for it.
     monkeypatch.setenv('CYCLONEDDS_URI', f'{os.environ["CYCLONEDDS_URI"]},{OFTEN}')
-    made = Member()
+    made = DdsMember()
     status = Topic(made._participant, 'rt/robot_9/swarm_status', Status_)
     writer = DataWriter(made._participant, status, qos=PASSING)
     yield made

@@ -25,12 +25,12 @@ from swarm_consensus.live import swarm_observer
 from swarm_consensus.live.listener import Listener
 from swarm_consensus.msg import Decision, SwarmStatus
 from swarm_consensus.nodes.convert import status_to_message
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 LATCHED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
 
-def until(listener: Listener, wanted: Callable[[Snapshot], object]) -> Snapshot:
+def until(listener: Listener, wanted: Callable[[SwarmView], object]) -> SwarmView:
     """Return the picture as soon as it is as wanted."""
     deadline = time.monotonic() + WAIT_S
     while not wanted(snapshot := listener.look()):
@@ -46,7 +46,7 @@ def test_the_picture_follows_the_swarm_through_a_kill(swarm, probe):
         assert (seen.swarm, seen.has_quorum, seen.quorum_size) == ('test_swarm', True, 2)
         assert seen.leader == probe.leader()
 
-        def believed(snapshot: Snapshot) -> bool:
+        def believed(snapshot: SwarmView) -> bool:
             # Until DDS has matched who looks on, beliefs are for the robots alone.
             for robot in swarm.names:
                 probe.believe(robot, 'dog', probability=0.7)

@@ -25,7 +25,7 @@ from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_ro
 from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
 
 from swarm_consensus.client import NoAnswerError, Status, SwarmClient
-from swarm_consensus.client.features import Feature, Features
+from swarm_consensus.client.features import ClientAttribute, Features
 from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.memory.sharing import stored_kind
 
@@ -242,7 +242,9 @@ CASES = {
 
 def test_no_method_with_a_text_argument_is_left_out():
     assert CASES.keys() == METHODS.keys()
-    features = [each._methods for each in vars(Features).values() if isinstance(each, Feature)]
+    features = [
+        each._methods for each in vars(Features).values() if isinstance(each, ClientAttribute)
+    ]
     offered = {
         method
         for kind in (SwarmClient, *features)

@@ -23,7 +23,7 @@ from swarm_testing.scratch_environment import run, scratch_python
 
 from swarm_consensus.agents.endpoint import Endpoint
 from swarm_consensus.agents.judge import EndpointError, Judge
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.agents.replies import AnswerError
 from swarm_consensus.composition.judge_endpoint import chat_url
 
@@ -96,7 +96,7 @@ def endpoint(repository: Path) -> Iterator[Endpoint]:
 def test_at_least_19_of_20_answers_are_used(endpoint: Endpoint, figure) -> None:
     # The judge reads these fields for each request, so each answer gets its own seed.
     fields: dict[str, int] = {}
-    judge = Judge(Question('Is the door open?', ['open', 'closed']), 1, fields, endpoint.post)
+    judge = Judge(LabelQuestion('Is the door open?', ['open', 'closed']), 1, fields, endpoint.post)
     unused = []
     for seed in range(20):
         fields['seed'] = seed

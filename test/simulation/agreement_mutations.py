@@ -15,8 +15,8 @@ from swarm_consensus.protocols.agreement import subset
 from swarm_consensus.protocols.agreement.binary import BinaryAgreement
 from swarm_consensus.protocols.agreement.broadcast import ReliableBroadcast
 from swarm_consensus.protocols.agreement.graded import GradedAgreement
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.subset import CommonSubset
 from swarm_consensus.protocols.agreement.voice import Voice
 from swarm_consensus.simulation.adversary.robot import Disk
@@ -29,7 +29,7 @@ SEEDS_MAX = 2_000
 
 def too_few_echoes(patch: pytest.MonkeyPatch) -> None:
     """A robot is ready after f + 1 echoes, so that two values of one liar get through."""
-    patch.setattr(Thresholds, 'echo', property(lambda self: self.faults + 1))
+    patch.setattr(QuorumSizes, 'echo', property(lambda self: self.faults + 1))
 
 
 def deliver_what_one_honest_robot_is_ready_for(patch: pytest.MonkeyPatch) -> None:
@@ -92,9 +92,11 @@ def one_end_is_enough(patch: pytest.MonkeyPatch) -> None:
     """One robot that has decided is believed, which may be a liar."""
     original = BinaryAgreement._note
 
-    def note(self: BinaryAgreement, sender: int, kind: Kind, round_: int, value: int) -> bool:
+    def note(
+        self: BinaryAgreement, sender: int, kind: StatementKind, round_: int, value: int
+    ) -> bool:
         held = original(self, sender, kind, round_, value)
-        if held and kind is Kind.END and self.decision is None and sender != self._me:
+        if held and kind is StatementKind.END and self.decision is None and sender != self._me:
             self._end(value)
         return held
 
@@ -107,7 +109,7 @@ def support_of_one_is_passed_on(patch: pytest.MonkeyPatch) -> None:
     def relay(self: BinaryAgreement, round_: int, at: Any) -> None:
         for side in (0, 1):
             if not at.support[side] >> self._me & 1 and at.support[side]:
-                self._say(Kind.SUPPORT, round_, side)
+                self._say(StatementKind.SUPPORT, round_, side)
 
     patch.setattr(BinaryAgreement, '_relay', relay)
 
@@ -144,7 +146,7 @@ def a_filled_slot_is_filled_anew(patch: pytest.MonkeyPatch) -> None:
     """A robot that reboots says what it thinks now, not what it said."""
     original = Voice.vote
 
-    def vote(self: Voice, kind: Kind, proposer: int, round_: int, value: int) -> int:
+    def vote(self: Voice, kind: StatementKind, proposer: int, round_: int, value: int) -> int:
         said = original(self, kind, proposer, round_, value)
         if said != value:
             self._new_votes.append((kind, proposer, round_, value))

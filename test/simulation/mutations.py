@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.decision.ballots import Outcome
+from swarm_consensus.decision.ballots import EpochOutcome
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.state_image import StateImage
 from swarm_consensus.protocols.agreement.effects import CaughtUp, Decided
@@ -19,7 +19,7 @@ from swarm_consensus.protocols.agreement.instance import Instance
 from swarm_consensus.protocols.raft import AppendReply, Effects, HardState, Raft
 from swarm_consensus.protocols.raft.changes import begin, finish
 from swarm_consensus.protocols.raft.log import RaftLog
-from swarm_consensus.protocols.sessions import Admission, Sessions
+from swarm_consensus.protocols.sessions import SessionAdmission, Sessions
 from swarm_consensus.runtime.agreed_subject import AgreedSubject
 from swarm_consensus.runtime.agreed_subjects import AgreedSubjects
 from swarm_consensus.runtime.config import RuntimeConfig
@@ -165,7 +165,7 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
 
 def requests_applied_again(patch: pytest.MonkeyPatch) -> None:
     """The state machine does not remember the requests that it has applied."""
-    patch.setattr(Sessions, 'admit', lambda *_: (Admission.NEW, None))
+    patch.setattr(Sessions, 'admit', lambda *_: (SessionAdmission.NEW, None))
     patch.setattr(Sessions, 'finish', lambda *_: None)
 
 
@@ -193,7 +193,7 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
         agreed: AgreedSubjects,
         subject: str,
         topic: AgreedSubject,
-        outcome: Outcome,
+        outcome: EpochOutcome,
         now_ns: int,
         outputs: list,
     ) -> None:
@@ -210,10 +210,10 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
 def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:
     """An epoch that ends here is judged as if nothing had been caught up just before it."""
     original = AgreedSubjects.decided
-    before: dict[AgreedSubjects, dict[str, Outcome]] = {}
+    before: dict[AgreedSubjects, dict[str, EpochOutcome]] = {}
 
     def caught_up(agreed: AgreedSubjects, news: CaughtUp, now_ns: int, outputs: list) -> None:
-        old = agreed._outcomes.get(news.subject, Outcome(epoch=0))
+        old = agreed._outcomes.get(news.subject, EpochOutcome(epoch=0))
         before.setdefault(agreed, {})[news.subject] = old
         catch_up(agreed, news, now_ns, outputs)
 

@@ -19,15 +19,20 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.protocols.agreement import quorum
-from swarm_consensus.protocols.agreement.errors import ConfigError
-from swarm_consensus.protocols.agreement.quorum import Thresholds
-from swarm_consensus.simulation.adversary.arena import SCRIPTS, Arena, Report, run_seed
+from swarm_consensus.protocols.agreement.errors import AgreementConfigError
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
+from swarm_consensus.simulation.adversary.arena import (
+    SCRIPTS,
+    AdversaryReport,
+    AdversaryRun,
+    run_seed,
+)
 from swarm_consensus.simulation.adversary.liars import LIARS
 from swarm_consensus.simulation.adversary.plan import draw
 from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.report import failure_text
 from swarm_consensus.simulation.adversary.styles import STYLES
-from swarm_consensus.simulation.adversary.trace import Trace
+from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.facts import InvariantBroken
 
 # Of which every size, strategy and style is drawn.
@@ -36,7 +41,7 @@ EQUAL = (3, 11, 12, 19, 26)
 
 
 @lru_cache(1000)
-def fought(seed: int) -> tuple[Report | None, Exception | None]:
+def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
     """Run a seed, once in a process that looks at it several times."""
     report, error, _ = run_seed(seed)
     return report, error
@@ -73,7 +78,7 @@ def test_the_seeds_hold_every_size_strategy_and_style() -> None:
 
 def test_adversaries_are_adversaries() -> None:
     """What the seeds draw does happen, or the promises would hold for want of trouble."""
-    reports: list[Report] = []
+    reports: list[AdversaryReport] = []
     for seed in range(1, 121):
         report, error = fought(seed)
         assert report is not None, error
@@ -91,10 +96,10 @@ def test_adversaries_are_adversaries() -> None:
 @pytest.mark.parametrize('faults', [1, 2, 3, 4])
 def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
     """With n = 3f the promises cannot be kept, and neither with n = 2f where robots crash."""
-    with pytest.raises(ConfigError, match=f'it takes {3 * faults + 1} robots'):
-        Thresholds(3 * faults, faults, lies=True)
-    with pytest.raises(ConfigError, match=f'it takes {2 * faults + 1} robots'):
-        Thresholds(2 * faults, faults, lies=False)
+    with pytest.raises(AgreementConfigError, match=f'it takes {3 * faults + 1} robots'):
+        QuorumSizes(3 * faults, faults, lies=True)
+    with pytest.raises(AgreementConfigError, match=f'it takes {2 * faults + 1} robots'):
+        QuorumSizes(2 * faults, faults, lies=False)
 
 
 def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -107,7 +112,7 @@ def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
     )
     plan = replace(plan, robots=3, liars={1: 'silent'}, restarts=0)
     with pytest.raises(InvariantBroken, match='totality: robots .0, 2. wait in epoch 1'):
-        Arena(1, plan, Trace()).run()
+        AdversaryRun(1, plan, AgreementTrace()).run()
 
 
 def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:

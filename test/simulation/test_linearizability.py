@@ -7,30 +7,41 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.simulation.linearizability import NEVER, Operation, SearchTooLong, check
-from swarm_consensus.simulation.register import UNDECIDED, Call, Kind, Register, RegisterModel, blur
+from swarm_consensus.simulation.linearizability import NEVER, SearchTooLong, TimedOperation, check
+from swarm_consensus.simulation.register import (
+    UNDECIDED,
+    Register,
+    RegisterCall,
+    RegisterCallKind,
+    RegisterModel,
+    blur,
+)
 
-History = list[Operation[Call]]
+History = list[TimedOperation[RegisterCall]]
 ANY = -1
 
 
 def write(
     choice: str, begun: int, ended: int, found: Register | None = None, expected: int = ANY
-) -> Operation[Call]:
+) -> TimedOperation[RegisterCall]:
     """A write; `found` is how the answer shows the register, None: no answer came."""
     done = found is not None and found[1] == choice
-    call = Call(Kind.WRITE, choice, expected, done, found or UNDECIDED)
-    return Operation(f'w{choice}', begun, NEVER if found is None else ended, call)
+    call = RegisterCall(RegisterCallKind.WRITE, choice, expected, done, found or UNDECIDED)
+    return TimedOperation(f'w{choice}', begun, NEVER if found is None else ended, call)
 
 
-def read(begun: int, ended: int, found: Register) -> Operation[Call]:
-    return Operation(f'r{begun}', begun, ended, Call(Kind.READ, done=True, found=found))
+def read(begun: int, ended: int, found: Register) -> TimedOperation[RegisterCall]:
+    return TimedOperation(
+        f'r{begun}', begun, ended, RegisterCall(RegisterCallKind.READ, done=True, found=found)
+    )
 
 
 def put(choice: str, begun: int, ended: int, version: int, expected: int, done: bool):  # noqa: ANN201
     """A put on a key; a refusal tells the version alone."""
-    call = Call(Kind.PUT, choice, expected, done, (version, choice if done else ''))
-    return Operation(f'p{choice}', begun, ended, call)
+    call = RegisterCall(
+        RegisterCallKind.PUT, choice, expected, done, (version, choice if done else '')
+    )
+    return TimedOperation(f'p{choice}', begun, ended, call)
 
 
 GOOD: dict[str, History] = {
@@ -175,7 +186,9 @@ def random_history(random: Random) -> History:
             continue
         choice, expected = f'c{number}', random.choice([ANY, ANY, 0, 1, 2])
         if honest:
-            after = model.apply(state, Call(Kind.WRITE, choice, expected), known=False)
+            after = model.apply(
+                state, RegisterCall(RegisterCallKind.WRITE, choice, expected), known=False
+            )
             assert after is not None
             found = after
             if random.random() < 0.3 and random.random() < 0.5:

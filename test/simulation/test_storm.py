@@ -17,13 +17,13 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.simulation.report import failure_text
-from swarm_consensus.simulation.storm import Report, run_seed
+from swarm_consensus.simulation.storm import StormReport, run_seed
 
 SEEDS = 60
 
 
 @lru_cache
-def weathered(seed: int) -> Report | None:
+def weathered(seed: int) -> StormReport | None:
     """Run a seed, once in a process that looks at it twice; fails the test where it breaks."""
     report, error, _ = run_seed(seed)
     if error is not None:
@@ -38,7 +38,7 @@ def test_a_storm_breaks_nothing(seed: int) -> None:
 
 def test_storms_are_storms() -> None:
     """What the seeds draw does happen, or the invariants would hold for want of trouble."""
-    reports: list[Report] = []
+    reports: list[StormReport] = []
     for seed in range(SEEDS):
         report = weathered(seed)
         assert report is not None

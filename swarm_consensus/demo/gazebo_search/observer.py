@@ -22,7 +22,7 @@ from swarm_consensus.perception.tracking import Tracking
 CENTRE = ''
 
 
-class Observer:
+class Baselines:
     """
     Baselines for comparison with the swarm's map.
 

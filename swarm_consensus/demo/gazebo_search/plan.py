@@ -6,13 +6,13 @@ from dataclasses import replace
 from pathlib import Path
 import sys
 
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.compose import PACKAGE
 from swarm_consensus.composition.simulated import with_tasks_at_objects
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_paths import package_share
 from swarm_consensus.sim.gazebo.installation import Gazebo
-from swarm_consensus.sim.gazebo.plan import Options, Plan, prepare
+from swarm_consensus.sim.gazebo.plan import GazeboOptions, GazeboPlan, prepare
 from swarm_consensus.sim.settings import ARENA_FILE
 
 LIMIT_S = 240.0
@@ -24,13 +24,15 @@ def search_file() -> Path:
     return package_share(PACKAGE) / 'config' / 'search.yaml'
 
 
-def tour_command(swarm: Swarm, *arguments: str) -> Command:
+def tour_command(swarm: Swarm, *arguments: str) -> ProcessCommand:
     """Return the command that adds the search tasks to a swarm."""
     words = 'swarm_consensus.demo.object_tour', *arguments, *(each.name for each in swarm.robots)
-    return Command('tasks', '', (sys.executable, '-m', *words))
+    return ProcessCommand('tasks', '', (sys.executable, '-m', *words))
 
 
-def prepare_tour(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> Plan:
+def prepare_tour(
+    swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Path
+) -> GazeboPlan:
     """Like `prepare`, but add detectors, workers and tasks to the swarm."""
     plan = prepare(with_tasks_at_objects(swarm), gazebo, options, directory)
     tour = tour_command(swarm, '--arena', str(directory / ARENA_FILE))
@@ -40,15 +42,17 @@ def prepare_tour(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path
 def prepare_search(
     swarm: Swarm,
     gazebo: Gazebo,
-    options: Options,
+    options: GazeboOptions,
     directory: Path,
     limit_s: float = LIMIT_S,
     animation: Path | None = None,
-) -> Plan:
+) -> GazeboPlan:
     """Like `prepare`, but with empty storage and a referee that ends the run."""
     swarm = replace(swarm, storage_folder=str(directory / STORAGE))
     plan = prepare(swarm, gazebo, replace(options, overview=animation is not None), directory)
     words = [f'{__package__}.referee', str(swarm.file), str(directory), str(limit_s)]
     words += [str(animation)] if animation else []
-    referee = Command('search', '', (sys.executable, '-m', *words), respawn=False, essential=True)
+    referee = ProcessCommand(
+        'search', '', (sys.executable, '-m', *words), respawn=False, essential=True
+    )
     return replace(plan, programs=(*plan.programs, referee))

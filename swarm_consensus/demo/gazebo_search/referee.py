@@ -27,7 +27,7 @@ from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.demo.gazebo_search import scoring
 from swarm_consensus.demo.gazebo_search.animation import Animation
-from swarm_consensus.demo.gazebo_search.observer import CENTRE, Observer
+from swarm_consensus.demo.gazebo_search.observer import CENTRE, Baselines
 from swarm_consensus.demo.gazebo_search.plan import STORAGE
 from swarm_consensus.demo.object_tour import DISCOVERY_S, LOOK_S, Tour, described
 from swarm_consensus.demo.search.report import score_table
@@ -52,7 +52,7 @@ class Referee:
         self._node, self._swarm, self._directory = node, swarm.name, directory
         self._arena = read_arena(directory / ARENA_FILE)
         self._robots = list(self._arena.starts)
-        self._observer = Observer(node, self._robots, swarm.robots[0].consensus)
+        self._observer = Baselines(node, self._robots, swarm.robots[0].consensus)
         self._tour = Tour(self._arena, '')
         self._killed = ''
         self.animation = Animation()

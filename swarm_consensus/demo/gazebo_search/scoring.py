@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import math
 
 from swarm_consensus.client import Level, MapObject, Status
-from swarm_consensus.demo.search.mission import Score
+from swarm_consensus.demo.search.mission import SearchScore
 from swarm_consensus.perception.assignment import assign
 from swarm_consensus.perception.tracker import Tracks
 from swarm_consensus.simulation.embedded.arena import Thing
@@ -37,20 +37,20 @@ def is_committed(each: MapObject) -> bool:
     return each.level is Level.COMMITTED and each.status is Status.DECIDED
 
 
-def map_score(objects: Sequence[MapObject], things: Sequence[Thing]) -> Score:
+def map_score(objects: Sequence[MapObject], things: Sequence[Thing]) -> SearchScore:
     """Score the swarm's map; only committed labels count as correct."""
     found = matches([each.position for each in objects], things)
     right = [objects[row] for row, thing in found.items() if objects[row].label == thing.label]
-    return Score(len(found), sum(map(is_committed, right)))
+    return SearchScore(len(found), sum(map(is_committed, right)))
 
 
-def tracks_score(tracks: Tracks | None, things: Sequence[Thing]) -> Score:
+def tracks_score(tracks: Tracks | None, things: Sequence[Thing]) -> SearchScore:
     """Score a tracker's tracks; None means that it had no input."""
     if tracks is None:
-        return Score(0, 0)
+        return SearchScore(0, 0)
     found = matches(tracks.states[:, :2].tolist(), things)
     labels = {row: tracks.labels[tracks.log_beliefs[row].argmax()] for row in found}
-    return Score(len(found), sum(labels[row] == thing.label for row, thing in found.items()))
+    return SearchScore(len(found), sum(labels[row] == thing.label for row, thing in found.items()))
 
 
 def is_same_map(one: Sequence[MapObject], other: Sequence[MapObject]) -> bool:

@@ -13,7 +13,7 @@ from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETER
 from swarm_consensus.demo.object_detector.views import IGNORED, NOTHING, Views
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
-from swarm_consensus.inference.spec import Color, InputKind, Spec, Task
+from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
 from swarm_consensus.protocols.values import value
 
 _DEFAULTS: dict[str, Any] = {each.name: each.default for each in INFERENCE_PARAMETERS}
@@ -49,7 +49,7 @@ def score(path: Path, views: Views, ranges_m: Sequence[float]) -> Score:
 
     :param ranges_m: boundaries between the distance ranges.
     """
-    detector = Detector(Spec(InputKind.IMAGE, str(path), (), task=Task.DETECTION))
+    detector = Detector(Spec(InputKind.IMAGE, str(path), (), task=ModelTask.DETECTION))
     counts = np.zeros((len(ranges_m) + 1, 2))
     misnamed, invented, boxes = 0, 0, 0
     errors: list[NDArray[np.floating]] = []

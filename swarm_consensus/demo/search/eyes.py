@@ -11,8 +11,8 @@ from swarm_consensus.composition.simulated import DETECTOR, SCORE_MIN
 from swarm_consensus.composition.swarm_paths import resolve
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
-from swarm_consensus.inference.spec import Color, InputKind, Spec, Task
-from swarm_consensus.perception.camera import Calibration, Camera
+from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
+from swarm_consensus.perception.camera import Camera, CameraCalibration
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.own_pose import spread
 from swarm_consensus.perception.places import Noise, Place, from_depth
@@ -41,7 +41,7 @@ def load_detector() -> Detector:
     :raises ValueError: the model is not installed.
     """
     path = resolve(str(DETECTOR['model']), Path())
-    return Detector(Spec(InputKind.IMAGE, str(path), (), task=Task.DETECTION))
+    return Detector(Spec(InputKind.IMAGE, str(path), (), task=ModelTask.DETECTION))
 
 
 class Eyes:
@@ -56,7 +56,7 @@ class Eyes:
         focal = physics.focal_px
         middle = (width - 1) / 2.0, (height - 1) / 2.0
         k = (focal, 0.0, middle[0], 0.0, focal, middle[1], 0.0, 0.0, 1.0)
-        self._camera = Camera(Calibration(width, height, 'plumb_bob', (0.0,) * 5, k))
+        self._camera = Camera(CameraCalibration(width, height, 'plumb_bob', (0.0,) * 5, k))
         self._detector = detector
         self._random = random
         self._gain = random.uniform(0.6, 1.2)

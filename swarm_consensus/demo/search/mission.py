@@ -68,7 +68,7 @@ subjects:
 
 
 @value
-class Options:
+class SearchOptions:
     """
     Options of a search run.
 
@@ -89,7 +89,7 @@ class Options:
 
 
 @value
-class Found:
+class FoundObject:
     """
     An object on the robots' shared map.
 
@@ -107,7 +107,7 @@ class Found:
 
 
 @value
-class Score:
+class SearchScore:
     """Number of objects found, and number of those labelled correctly."""
 
     found: int
@@ -115,7 +115,7 @@ class Score:
 
 
 @value
-class Outcome:
+class SearchOutcome:
     """
     Result of a search.
 
@@ -133,11 +133,11 @@ class Outcome:
     :param links: radio links at the end of the search.
     """
 
-    options: Options
+    options: SearchOptions
     arena: Arena
-    things: tuple[Found, ...]
-    central: Score
-    alone: dict[str, Score]
+    things: tuple[FoundObject, ...]
+    central: SearchScore
+    alone: dict[str, SearchScore]
     agreeing: int
     done: dict[str, int]
     seconds: float
@@ -151,10 +151,10 @@ class Outcome:
     links: tuple[tuple[str, str], ...]
 
     @property
-    def swarm(self) -> Score:
+    def swarm(self) -> SearchScore:
         """Return the score of the swarm's decisions."""
         there = [each for each in self.things if each.truth]
-        return Score(len(there), sum(each.choice == each.truth for each in there))
+        return SearchScore(len(there), sum(each.choice == each.truth for each in there))
 
 
 class Search:
@@ -167,7 +167,7 @@ class Search:
     :raises ValueError: the options are invalid.
     """
 
-    def __init__(self, options: Options, say: Callable[[str], None] = lambda _: None) -> None:
+    def __init__(self, options: SearchOptions, say: Callable[[str], None] = lambda _: None) -> None:
         self._options = options
         self._say = say
         names = tuple(f'robot_{number + 1}' for number in range(options.robots))
@@ -215,7 +215,7 @@ class Search:
     def __exit__(self, *_: object) -> None:
         self._physics.close()
 
-    def run(self, watch: Callable[[Physics, float], object] = lambda *_: None) -> Outcome:
+    def run(self, watch: Callable[[Physics, float], object] = lambda *_: None) -> SearchOutcome:
         """
         Search until all found objects are inspected and decided, or time runs out.
 
@@ -324,7 +324,7 @@ class Search:
 
     # -- results -----------------------------------------------------------------------------------
 
-    def _outcome(self, seconds: float, real_s: float, complete: bool) -> Outcome:
+    def _outcome(self, seconds: float, real_s: float, complete: bool) -> SearchOutcome:
         # Some robots may lag behind, so use the most complete log and map.
         fullest = max(self.robots.values(), key=lambda each: len(each.records))
         maps = {
@@ -339,7 +339,7 @@ class Search:
             )
             for name in self.robots
         }
-        return Outcome(
+        return SearchOutcome(
             options=self._options,
             arena=self._arena,
             things=tuple(self._things(self.robots[best])),
@@ -361,7 +361,7 @@ class Search:
             links=tuple(sorted(self._radio.links)),
         )
 
-    def _things(self, robot: SearchRobot) -> Iterable[Found]:
+    def _things(self, robot: SearchRobot) -> Iterable[FoundObject]:
         """Yield the objects on a robot's map."""
         objects = robot.objects.objects()
         if objects is None:
@@ -373,9 +373,9 @@ class Search:
             made = robot.labels.decided(identity)
             name = object_name(identity.id)
             if made is None:
-                yield Found(name, x_m, y_m, truth, '', 0.0, ())
+                yield FoundObject(name, x_m, y_m, truth, '', 0.0, ())
             else:
-                yield Found(name, x_m, y_m, truth, made.choice, made.confidence, made.voters)
+                yield FoundObject(name, x_m, y_m, truth, made.choice, made.confidence, made.voters)
 
     def _truths(self, places: Iterable[list[float]]) -> list[str]:
         """Return the true label at each position; '' if no object is matched to it."""
@@ -392,11 +392,11 @@ class Search:
             truths[row] = self._arena.things[number].label
         return truths
 
-    def _score(self, tracks: Tracks) -> Score:
+    def _score(self, tracks: Tracks) -> SearchScore:
         """Score the tracks of a single tracker."""
         if not len(tracks.numbers):
-            return Score(0, 0)
+            return SearchScore(0, 0)
         truths = self._truths(tracks.states[:, :2].tolist())
         named = [tracks.labels[best] for best in tracks.log_beliefs.argmax(axis=1).tolist()]
         right = sum(truth == name for truth, name in zip(truths, named, strict=True))
-        return Score(sum(map(bool, truths)), right)
+        return SearchScore(sum(map(bool, truths)), right)

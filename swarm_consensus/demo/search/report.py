@@ -11,7 +11,13 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
-from swarm_consensus.demo.search.mission import SPLIT_FROM_S, SPLIT_TO_S, Found, Outcome, Score
+from swarm_consensus.demo.search.mission import (
+    SPLIT_FROM_S,
+    SPLIT_TO_S,
+    FoundObject,
+    SearchOutcome,
+    SearchScore,
+)
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
@@ -21,7 +27,7 @@ _RIGHT, _WRONG, _LINK = '#37d67a', '#ff4d4d', '#ffffff'
 _TEXT_PX = 15
 
 
-def conditions(outcome: Outcome) -> str:
+def conditions(outcome: SearchOutcome) -> str:
     """Describe the network conditions of the search."""
     options = outcome.options
     parts = [f'{options.loss:.0%} of the frames lost' if options.loss else 'no frames lost']
@@ -30,7 +36,7 @@ def conditions(outcome: Outcome) -> str:
     return ', '.join(parts)
 
 
-def table(outcome: Outcome) -> Table:
+def table(outcome: SearchOutcome) -> Table:
     """Return the table of scores for a search."""
     objects, moving = outcome.options.objects, outcome.options.moving
     what = f'{objects} objects' + (f', of which {moving} move' if moving else '')
@@ -38,7 +44,9 @@ def table(outcome: Outcome) -> Table:
     return score_table(title, outcome.swarm, outcome.central, outcome.alone.values())
 
 
-def score_table(title: str, swarm: Score, central: Score, alone: Collection[Score]) -> Table:
+def score_table(
+    title: str, swarm: SearchScore, central: SearchScore, alone: Collection[SearchScore]
+) -> Table:
     """Return the comparison of the swarm with a central computer and with single robots."""
     found = Table(title=title, title_justify='left')
     for column in ('', 'found', 'right'):
@@ -55,7 +63,7 @@ def score_table(title: str, swarm: Score, central: Score, alone: Collection[Scor
     return found
 
 
-def lines(outcome: Outcome) -> list[str]:
+def lines(outcome: SearchOutcome) -> list[str]:
     """Return the remaining lines of the report."""
     done = ', '.join(f'{name} {count}' for name, count in outcome.done.items())
     said = [
@@ -75,7 +83,7 @@ def lines(outcome: Outcome) -> list[str]:
     return said
 
 
-def draw(outcome: Outcome, path: Path) -> None:
+def draw(outcome: SearchOutcome, path: Path) -> None:
     """Write a top-down image with the robots' trails and the swarm's decisions."""
     picture = Image.fromarray(outcome.top)
     layer = Image.new('RGBA', picture.size, (0, 0, 0, 0))
@@ -103,7 +111,7 @@ def draw(outcome: Outcome, path: Path) -> None:
     picture.save(path)
 
 
-def _said(found: Found) -> str:
+def _said(found: FoundObject) -> str:
     if not found.choice:
         return 'undecided'
     return f'{found.choice} {found.confidence:.2f} ({len(found.voters)})'

@@ -23,7 +23,7 @@ from swarm_consensus.nodes.object_places import ObjectPlaces
 from swarm_consensus.perception.detections import Detections
 from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.tasks import AddTask, AddTaskAtObject, ReportKind, TaskRecord
@@ -45,7 +45,7 @@ from swarm_consensus.sim.pilot import SPEED_MPS, Map, Pilot
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.transport.codec import Codec
 
-PAGES: Codec[Page] = Codec({1: Page})
+PAGES: Codec[MapPage] = Codec({1: MapPage})
 INSPECT, SEARCH = 'inspect/', 'search/'
 # Detection probability: one image in four misses an object, even a nearby one.
 DETECTED = 0.75

@@ -30,7 +30,7 @@ class Form(Enum):
 
 
 @value
-class Encoding:
+class BoxEncoding:
     """
     Box encoding of a network.
 
@@ -80,7 +80,7 @@ def _grid(levels: list[tuple[int, int, int]], anchors: int) -> Grid:
 
 def corners_of(
     boxes: NDArray[Any],
-    encoding: Encoding,
+    encoding: BoxEncoding,
     height: int,
     width: int,
     grid: Grid | None = None,
@@ -117,7 +117,7 @@ def corners_of(
 
 def find_encoding(
     boxes: NDArray[Any], grid: Grid | None, height: int, width: int, forms: tuple[Form, ...]
-) -> Encoding:
+) -> BoxEncoding:
     """
     Infer a network's box encoding from its output values.
 
@@ -130,9 +130,9 @@ def find_encoding(
     if not ordered and len(forms) > 1:
         forms = tuple(form for form in forms if form is not Form.CORNERS)
     if grid is None:
-        return Encoding(forms[0], bool(np.abs(boxes).max(initial=0.0) <= FRACTION_MAX))
+        return BoxEncoding(forms[0], bool(np.abs(boxes).max(initial=0.0) <= FRACTION_MAX))
     encodings = [
-        Encoding(form, share)
+        BoxEncoding(form, share)
         for share in (False, True)
         for form in forms
         if not (share and form is Form.CELL)

@@ -13,7 +13,7 @@ from PIL import Image, ImageDraw, ImageFont
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
-from swarm_consensus.inference.spec import Color, InputKind, Layout, Spec, Task
+from swarm_consensus.inference.spec import Color, InputKind, Layout, ModelTask, Spec
 
 # Hue step between classes, chosen so that neighbouring classes look different.
 HUE_STEP = 0.618
@@ -43,7 +43,9 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
 def as_rgb(pixels: Pixels) -> NDArray[Any]:
     """Convert an image of any encoding to RGB, uint8 [height, width, 3]."""
     height, width = pixels.geometry.height, pixels.geometry.width
-    spec = Spec(InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=Task.DETECTION)
+    spec = Spec(
+        InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=ModelTask.DETECTION
+    )
     whole = ImagePreprocessor(spec, (height, width, 3), np.dtype(np.uint8))
     whole.write(pixels)
     return whole.buffer

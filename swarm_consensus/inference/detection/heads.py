@@ -55,7 +55,7 @@ class Head(Protocol):
 
 
 @value
-class Table:
+class TableHead:
     """
     Single output with a box, optional objectness and per-label scores for each candidate.
 

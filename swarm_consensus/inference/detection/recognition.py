@@ -13,8 +13,20 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.inference.detection.boxes import Encoding, Form, Grid, find_encoding, grid_of
-from swarm_consensus.inference.detection.heads import SCORE_TOLERANCE, Final, Head, Listed, Table
+from swarm_consensus.inference.detection.boxes import (
+    BoxEncoding,
+    Form,
+    Grid,
+    find_encoding,
+    grid_of,
+)
+from swarm_consensus.inference.detection.heads import (
+    SCORE_TOLERANCE,
+    Final,
+    Head,
+    Listed,
+    TableHead,
+)
 from swarm_consensus.inference.detection.scoring import find_scoring
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes
@@ -68,7 +80,7 @@ class AnswerLayout:
     outputs: tuple[str, ...]
     batched: bool
     head: Head
-    encoding: Encoding
+    encoding: BoxEncoding
     suppressed: bool
     candidates: int
     grid: Grid | None = None
@@ -201,7 +213,7 @@ def _table(
     head: Head = Final()
     grid = None
     if kind is DetectorKind.END_TO_END:
-        encoding = Encoding(Form.CORNERS)
+        encoding = BoxEncoding(Form.CORNERS)
         if table[:, :4].any():
             forms: tuple[Form, ...] = (Form.CORNERS, Form.CENTRE)
             encoding = find_encoding(table[:, :4], None, height, width, forms)
@@ -210,13 +222,13 @@ def _table(
             kind = DetectorKind.RTDETR
         else:
             # Pixel boxes are corners, even though YOLO26 inverts some low-scoring boxes.
-            encoding = Encoding(Form.CORNERS)
+            encoding = BoxEncoding(Form.CORNERS)
     else:
         objectness = fit.kind in (DetectorKind.YOLOV5, DetectorKind.YOLOX)
         rows = table.T if fit.across else table
         scores = rows[:, 4 : 4 + objectness + labels]
         activation = Activation.SIGMOID if _are_logits(scores) else Activation.NONE
-        head = Table(labels, fit.across, objectness, activation, metadata.multi_label)
+        head = TableHead(labels, fit.across, objectness, activation, metadata.multi_label)
         grid = grid_of(len(rows), height, width)
         forms = (Form.CORNERS, Form.CENTRE)
         if fit.kind is DetectorKind.YOLOX:
@@ -288,7 +300,9 @@ def _set_of_outputs(
         batched=boxes.answer.ndim == 3,
         # TensorFlow numbers classes from 1; 0 is the background.
         head=Listed(bool(counts), int(first)),
-        encoding=Encoding(Form.CORNERS_Y_FIRST, True) if y_first else Encoding(Form.CORNERS, None),
+        encoding=BoxEncoding(Form.CORNERS_Y_FIRST, True)
+        if y_first
+        else BoxEncoding(Form.CORNERS, None),
         suppressed=True,
         candidates=boxes.answer.shape[-2],
     )

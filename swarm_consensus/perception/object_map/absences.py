@@ -30,7 +30,7 @@ NEAR = 3.0
 
 
 @dataclass(frozen=True, slots=True)
-class Sight:
+class Visibility:
     """
     Detection model of a robot.
 
@@ -45,7 +45,7 @@ class Sight:
 class Absences:
     """One robot's evidence that objects are absent."""
 
-    def __init__(self, sight: Sight) -> None:
+    def __init__(self, sight: Visibility) -> None:
         self._sight = sight
         # Time of the last observation in us and the evidence, by object ID.
         self._found: dict[int, tuple[int, float]] = {}

@@ -45,7 +45,7 @@ class AssociationSettings:
 
 
 @dataclass(frozen=True, slots=True)
-class Fused:
+class FusedObjects:
     """
     Object estimates fused from several robots' tracks.
 
@@ -83,7 +83,7 @@ class _Sums:
         self._sums += sign * totals(self._parts[tracks], objects, len(self._sums))
         self.members += sign * np.bincount(objects, minlength=len(self.members))
 
-    def fused(self, objects: Integers, without: Integers | None = None) -> Fused:
+    def fused(self, objects: Integers, without: Integers | None = None) -> FusedObjects:
         """
         Return the fused estimates of objects, each of which must have a track.
 
@@ -95,7 +95,7 @@ class _Sums:
         covariances = inverse(sums[:, :9].reshape(-1, 3, 3))
         logs = sums[:, 12:]
         beliefs = np.exp(logs - logs.max(axis=1, keepdims=True))
-        return Fused(
+        return FusedObjects(
             np.einsum('nij,nj->ni', covariances, sums[:, 9:12]),
             covariances,
             np.asarray(beliefs / beliefs.sum(axis=1, keepdims=True)),
@@ -124,7 +124,9 @@ def totals(rows: Floats, groups: Integers, count: int) -> Floats:
     return np.asarray(sums, np.float64).reshape(count, width)
 
 
-def fused(settings: AssociationSettings, tracks: Estimates, groups: Integers, count: int) -> Fused:
+def fused(
+    settings: AssociationSettings, tracks: Estimates, groups: Integers, count: int
+) -> FusedObjects:
     """
     Fuse tracks into objects, counting each track once.
 

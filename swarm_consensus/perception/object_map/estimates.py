@@ -21,8 +21,8 @@ from swarm_consensus.perception.object_map.pages import (
     ODDS_STEP,
     SIZE_M,
     Denial,
-    Page,
-    Placement,
+    FramePlacement,
+    MapPage,
     TrackReport,
 )
 
@@ -37,7 +37,7 @@ US = 1_000_000
 LOST_MS = 1_000
 # Placement of a robot whose tracks are in the shared `map` frame; older than any frame that robots
 # create.
-IN_MAP = Placement(0, '', 0, (0, 0), 0, 0, 0)
+IN_MAP = FramePlacement(0, '', 0, (0, 0), 0, 0, 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,7 +138,7 @@ class _Reported:
     ids: tuple[tuple[int, ...], ...]
 
 
-def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...]) -> _Reported:
+def _reported(rows: Sequence[tuple[MapPage, TrackReport]], labels: tuple[str, ...]) -> _Reported:
     """Convert (page, track) pairs to a table, in the given order."""
     columns = {name: column for column, name in enumerate(labels)}
     shares = np.zeros((len(rows), len(labels) + 1))
@@ -163,7 +163,7 @@ def _reported(rows: Sequence[tuple[Page, TrackReport]], labels: tuple[str, ...])
     return _Reported(np.array(table, np.int64).reshape(-1, _COLUMNS), labels, shares, ids)
 
 
-def _settled(pages: Mapping[int, Page]) -> _Reported:
+def _settled(pages: Mapping[int, MapPage]) -> _Reported:
     """Return one robot's tracks as reported on their own pages."""
     own = [page for number, page in pages.items() if number and page.tracks]
     rows = [(page, track) for page in own for track in page.tracks]
@@ -171,7 +171,7 @@ def _settled(pages: Mapping[int, Page]) -> _Reported:
     return _reported(rows, tuple(sorted({name for page in own for name in page.labels})))
 
 
-def _renewed(known: _Reported, first: Page) -> _Reported:
+def _renewed(known: _Reported, first: MapPage) -> _Reported:
     """Return one robot's tracks, updated with the newer states on its first page."""
     numbers, stamps = known.table[:, _NUMBER].tolist(), known.table[:, _STAMP].tolist()
     places = {number: row for row, number in enumerate(numbers)}
@@ -270,7 +270,7 @@ class TeamTracks:
     """
 
     def __init__(self) -> None:
-        self._pages: dict[str, dict[int, Page]] = {}
+        self._pages: dict[str, dict[int, MapPage]] = {}
         # Boot number and frame number of each robot's tracks.
         self._boots: dict[str, tuple[int, int]] = {}
         # Tracks by robot: as on their own pages, and updated from the first page.
@@ -278,7 +278,7 @@ class TeamTracks:
         self._parts: dict[str, _Reported] = {}
         self.version = 0
 
-    def put(self, robot: str, boot: int, number: int, page: Page) -> bool:
+    def put(self, robot: str, boot: int, number: int, page: MapPage) -> bool:
         """
         Store a page, which must be the newest for its robot, boot and number.
 
@@ -318,13 +318,13 @@ class TeamTracks:
         """Return the sorted names of the robots that have pages."""
         return tuple(sorted(self._pages))
 
-    def first_pages(self) -> dict[str, Page]:
+    def first_pages(self) -> dict[str, MapPage]:
         """Return the first page of each robot that has one, sorted by robot name."""
         return {name: self._pages[name][0] for name in self.robots if 0 in self._pages[name]}
 
-    def placements(self) -> dict[str, Placement | None]:
+    def placements(self) -> dict[str, FramePlacement | None]:
         """Return each robot's reported frame placement; None if it is unknown."""
-        found: dict[str, Placement | None] = {}
+        found: dict[str, FramePlacement | None] = {}
         for name, pages in self._pages.items():
             placed = pages[0].placed if 0 in pages else ()
             found[name] = IN_MAP if not self.frame(name) else placed[0] if placed else None

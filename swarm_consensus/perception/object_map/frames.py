@@ -16,7 +16,7 @@ import numpy as np
 
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.estimates import Estimates
-from swarm_consensus.perception.object_map.pages import ANGLE_RAD, LENGTH_M, Page, Placement
+from swarm_consensus.perception.object_map.pages import ANGLE_RAD, LENGTH_M, FramePlacement, MapPage
 
 # Name of a common frame: its creation time and founding robot. The older frame wins.
 FrameName = tuple[int, str]
@@ -37,21 +37,21 @@ class Told:
     """
 
     tracks: Estimates | None
-    placements: Mapping[str, Placement | None]
+    placements: Mapping[str, FramePlacement | None]
     frame: int
-    first_pages: Mapping[str, Page] = field(default_factory=dict)
+    first_pages: Mapping[str, MapPage] = field(default_factory=dict)
 
 
-def frame_name(placed: Placement) -> FrameName:
+def frame_name(placed: FramePlacement) -> FrameName:
     """Return the name of the common frame that a placement refers to."""
     return placed.founded_us, placed.founder
 
 
-def placement(frame: FrameName, since_us: int, way: Alignment) -> Placement:
+def placement(frame: FrameName, since_us: int, way: Alignment) -> FramePlacement:
     """Encode the transform from a robot's frame to a common frame as a placement."""
     x, y = (round(each / LENGTH_M) for each in way.shift.tolist())
     turn = float(np.arctan2(np.sin(way.heading), np.cos(way.heading)))
-    return Placement(
+    return FramePlacement(
         *frame,
         since_us,
         (x, y),
@@ -65,7 +65,7 @@ def _whole(number: float, step: float) -> int:
     return round(min(max(number / step, -LIMIT), LIMIT))
 
 
-def way_of(placed: Placement) -> Alignment:
+def way_of(placed: FramePlacement) -> Alignment:
     """Return the transform from a robot's frame to the common frame."""
     return Alignment(
         placed.heading * ANGLE_RAD,
@@ -76,7 +76,7 @@ def way_of(placed: Placement) -> Alignment:
     )
 
 
-def ways(placements: Mapping[str, Placement | None], robot: str) -> dict[str, Alignment]:
+def ways(placements: Mapping[str, FramePlacement | None], robot: str) -> dict[str, Alignment]:
     """
     Return the known transforms from robot frames to the map frame.
 

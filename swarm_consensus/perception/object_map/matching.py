@@ -27,7 +27,7 @@ Denials = Mapping[int, Sequence[tuple[str, int, Denial]]]
 
 
 @dataclass(frozen=True, slots=True)
-class Objects:
+class LikelyObjects:
     """
     Objects that are more likely present than not, ordered by ID.
 
@@ -108,7 +108,7 @@ class Matched:
     tracks: Estimates
     groups: Integers
     identities: list[Identity]
-    objects: Objects
+    objects: LikelyObjects
     places: Floats
     spread: Floats
     doubts: tuple[Doubt, ...]
@@ -154,7 +154,7 @@ def match(
     which = which[np.argsort(ids[which], kind='stable')]
     velocities = _mean(tracks.velocities, groups, np.ones(len(groups)), count)
     sizes = _mean(tracks.sizes, groups, np.asarray(tracks.sizes.any(axis=1), np.float64), count)
-    objects = Objects(
+    objects = LikelyObjects(
         stamp_us,
         tuple([found[place] for place in which.tolist()]),
         together.positions[which],

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.perception.detections import FieldOfView
 from swarm_consensus.perception.errors import PerceptionError, Problems
-from swarm_consensus.perception.object_map.absences import Absences, Sight
+from swarm_consensus.perception.object_map.absences import Absences, Visibility
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.association import AssociationSettings
 from swarm_consensus.perception.object_map.estimates import IN_MAP, LOST_MS, Floats, TeamTracks
@@ -29,13 +29,13 @@ from swarm_consensus.perception.object_map.frames import (
     ways,
 )
 from swarm_consensus.perception.object_map.identities import Names, Remembered
-from swarm_consensus.perception.object_map.matching import Matched, Objects, match
+from swarm_consensus.perception.object_map.matching import LikelyObjects, Matched, match
 from swarm_consensus.perception.object_map.pages import (
     COORDINATE_MAX,
     COORDINATE_MAX_M,
     LENGTH_M,
-    Page,
-    Placement,
+    FramePlacement,
+    MapPage,
     check,
     in_range,
     reports,
@@ -75,7 +75,7 @@ class MapSettings:
     robots: tuple[str, ...]
     association: AssociationSettings = field(default_factory=AssociationSettings)
     publisher: PublisherSettings = field(default_factory=PublisherSettings)
-    sight: Sight = field(default_factory=Sight)
+    sight: Visibility = field(default_factory=Visibility)
     robot_radius: float = 0.3
     existence_min: float = 0.5
     stays_s: float = 300.0
@@ -124,7 +124,7 @@ class ObjectMap:
         self._now_ns = 0
         # Frame number of this robot's tracks; 0 for the map frame.
         self._frame = 0
-        self._placed: Placement | None = IN_MAP
+        self._placed: FramePlacement | None = IN_MAP
         self._named_in = frame
         # Transforms from robot frames to the map frame; None if all robots use the map frame.
         self._ways: dict[str, Alignment] | None = None
@@ -137,7 +137,7 @@ class ObjectMap:
 
     # -- input -------------------------------------------------------------------------------------
 
-    def receive(self, robot: str, boot: int, number: int, page: Page, now_ns: int) -> bool:
+    def receive(self, robot: str, boot: int, number: int, page: MapPage, now_ns: int) -> bool:
         """
         Process a peer's page, which must be the newest for its number and boot.
 
@@ -161,7 +161,7 @@ class ObjectMap:
             self._mates.put(robot, page)
         return True
 
-    def _recall(self, page: Page) -> None:
+    def _recall(self, page: MapPage) -> None:
         """Recover object IDs from a page that this robot sent in an earlier boot."""
         for track in () if page.frame else page.tracks:
             if track.ids and track.labels:
@@ -208,7 +208,7 @@ class ObjectMap:
 
     # -- frames -----------------------------------------------------------------------------------
 
-    def place(self, frame: int, placed: Placement | None) -> None:
+    def place(self, frame: int, placed: FramePlacement | None) -> None:
         """
         Set the frame of this robot's tracks, for a robot without a map.
 
@@ -239,7 +239,7 @@ class ObjectMap:
         frame = self._team.frame(self._settings.robot)
         return Told(self._team.estimates(), self._placements(), frame, self._team.first_pages())
 
-    def _placements(self) -> dict[str, Placement | None]:
+    def _placements(self) -> dict[str, FramePlacement | None]:
         placements = self._team.placements()
         if self._settings.robot:
             placements[self._settings.robot] = self._placed
@@ -268,7 +268,7 @@ class ObjectMap:
 
     def publish(
         self, tracks: Tracks, stamp_ns: int, now_ns: int, pose: Sequence[float] = ()
-    ) -> list[tuple[int, Page]]:
+    ) -> list[tuple[int, MapPage]]:
         """
         Return the pages to send now, with their numbers.
 
@@ -328,7 +328,7 @@ class ObjectMap:
         for number in self._returned.keys() & self._ids.keys():
             self._ids[number] = ()
 
-    def _count(self, pages: list[tuple[int, Page]]) -> list[tuple[int, Page]]:
+    def _count(self, pages: list[tuple[int, MapPage]]) -> list[tuple[int, MapPage]]:
         """Apply outgoing pages to the local map too, and return them as sent."""
         if self._frame:
             pages = [(number, replace(page, frame=self._frame)) for number, page in pages]
@@ -336,7 +336,7 @@ class ObjectMap:
             self._team.put(self._settings.robot, self._boot, number, page)
         return pages
 
-    def objects(self) -> Objects | None:
+    def objects(self) -> LikelyObjects | None:
         """Return the present objects, or None if no robot has reported."""
         matched = self._match()
         return None if matched is None else matched.objects

@@ -102,7 +102,7 @@ class Denial:
 
 
 @value
-class Placement:
+class FramePlacement:
     """
     Placement of a robot's own frame in the common frame of robots without a map.
 
@@ -125,7 +125,7 @@ class Placement:
 
 
 @value
-class Page:
+class MapPage:
     """
     One page of a robot's report.
 
@@ -146,10 +146,10 @@ class Page:
     pose: Annotated[tuple[Coordinate, ...], Bounds(length_max=4)] = ()
     denied: Annotated[tuple[Denial, ...], Bounds(length_max=DENIED_MAX)] = ()
     frame: int = 0
-    placed: Annotated[tuple[Placement, ...], Bounds(length_max=1)] = ()
+    placed: Annotated[tuple[FramePlacement, ...], Bounds(length_max=1)] = ()
 
 
-def is_wide(page: Page) -> bool:
+def is_wide(page: MapPage) -> bool:
     """Return whether a coordinate of a page needs more than 32 bits: beyond 2,147 km."""
     places = (
         page.pose,
@@ -221,11 +221,11 @@ def reports(tracks: Tracks, ids: list[tuple[int, ...]], stamp_ns: int) -> list[T
     ]
 
 
-def page(stamp_ns: int, labels: tuple[str, ...], tracks: list[TrackReport]) -> Page:
+def page(stamp_ns: int, labels: tuple[str, ...], tracks: list[TrackReport]) -> MapPage:
     """Return a page of tracks with only the labels that they use."""
     named = sorted({place for track in tracks for place, _ in track.labels})
     place_of = {place: new for new, place in enumerate(named)}
-    return Page(
+    return MapPage(
         stamp_ns // 1000,
         tuple(labels[place] for place in named),
         tuple(_relabelled(track, place_of) for track in tracks),
@@ -247,7 +247,7 @@ def _relabelled(track: TrackReport, place_of: dict[int, int]) -> TrackReport:
     )
 
 
-def check(page: Page, now_ns: int, ahead_max_s: float) -> None:
+def check(page: MapPage, now_ns: int, ahead_max_s: float) -> None:
     """
     Validate the constraints that the field types do not express.
 

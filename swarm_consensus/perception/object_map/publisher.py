@@ -19,8 +19,8 @@ from swarm_consensus.perception.object_map.pages import (
     PAGES_MAX,
     TRACKS_PER_PAGE,
     Denial,
-    Page,
-    Placement,
+    FramePlacement,
+    MapPage,
     TrackReport,
     page,
 )
@@ -61,7 +61,7 @@ class PublisherSettings:
 class _Said:
     """The last sent version of a page, and its send time."""
 
-    page: Page
+    page: MapPage
     sent_ns: int
 
 
@@ -89,8 +89,8 @@ class Publisher:
         tracks: Sequence[TrackReport],
         pose: tuple[int, ...] = (),
         denied: tuple[Denial, ...] = (),
-        placed: tuple[Placement, ...] = (),
-    ) -> list[tuple[int, Page]]:
+        placed: tuple[FramePlacement, ...] = (),
+    ) -> list[tuple[int, MapPage]]:
         """
         Return the pages to send now, with their numbers.
 
@@ -130,11 +130,11 @@ class Publisher:
                 result.append((number, self._keep(number, made, now_ns)))
         astray = [track for number in sorted(moved) for track in moved[number]]
         first = self._first(
-            now_ns, stamp_ns, labels, astray, Page(0, pose=pose, denied=denied, placed=placed)
+            now_ns, stamp_ns, labels, astray, MapPage(0, pose=pose, denied=denied, placed=placed)
         )
         return [(0, first), *result] if first is not None else result
 
-    def renamed(self, number: int, ids: Mapping[int, tuple[int, ...]]) -> Page:
+    def renamed(self, number: int, ids: Mapping[int, tuple[int, ...]]) -> MapPage:
         """Update the track IDs of a page that is about to be sent, and return it."""
         said = self._said[number]
         tracks = tuple([replace(each, ids=ids[each.number]) for each in said.page.tracks])
@@ -166,13 +166,13 @@ class Publisher:
         stamp_ns: int,
         labels: tuple[str, ...],
         moved: list[TrackReport],
-        rest: Page,
-    ) -> Page | None:
+        rest: MapPage,
+    ) -> MapPage | None:
         """Return the first page if it is due; `rest` holds its fields other than tracks."""
         pose, denied = rest.pose, rest.denied
         said = self._said.get(0)
         since = math.inf if said is None else (now_ns - said.sent_ns) / SECOND
-        before = Page(0) if said is None else said.page
+        before = MapPage(0) if said is None else said.page
         if since < self._settings.moving_s:
             return None
         away = len(pose) != len(before.pose) or bool(
@@ -200,11 +200,11 @@ class Publisher:
         made = replace(rest, stamp_us=made.stamp_us, labels=made.labels, tracks=made.tracks)
         return self._keep(0, made, now_ns) if self._paid(made) else None
 
-    def _page_of(self, track: int) -> Page:
+    def _page_of(self, track: int) -> MapPage:
         """Return the last sent version of the page that holds a track."""
         return self._said[1 + self._slots[track] // TRACKS_PER_PAGE].page
 
-    def _paid(self, made: Page) -> bool:
+    def _paid(self, made: MapPage) -> bool:
         """Deduct a page's cost from the budget; return False if it has to wait."""
         cost = PAGE_BYTES + TRACK_BYTES * len(made.tracks) + DENIAL_BYTES * len(made.denied)
         if self._credit < min(cost, self._settings.bytes_per_s):
@@ -212,7 +212,7 @@ class Publisher:
         self._credit -= cost
         return True
 
-    def _keep(self, number: int, made: Page, now_ns: int) -> Page:
+    def _keep(self, number: int, made: MapPage, now_ns: int) -> MapPage:
         self._said[number] = _Said(made, now_ns)
         return made
 
@@ -262,7 +262,7 @@ def _name(labels: tuple[str, ...], track: TrackReport) -> str:
 
 
 def _astray(
-    said: Page, stamp_ns: int, tracks: list[TrackReport], tolerance: float
+    said: MapPage, stamp_ns: int, tracks: list[TrackReport], tolerance: float
 ) -> list[TrackReport]:
     """Return the tracks that a sent page mispredicts, lacks, or wrongly marks as seen or lost."""
     before = {track.number: track for track in said.tracks}

@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.perception.object_map.alignment import Alignment
-from swarm_consensus.perception.object_map.pages import LENGTH_M, Page
+from swarm_consensus.perception.object_map.pages import LENGTH_M, MapPage
 from swarm_consensus.perception.tracker import Tracks
 
 Floats = NDArray[np.float64]
@@ -43,7 +43,7 @@ class TeamMates:
         # elsewhere.
         self._looks: dict[int, tuple[int, float, float]] = {}
 
-    def put(self, robot: str, page: Page) -> None:
+    def put(self, robot: str, page: MapPage) -> None:
         """Record a teammate's pose."""
         if not page.pose:
             return

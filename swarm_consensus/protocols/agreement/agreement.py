@@ -21,16 +21,16 @@ from swarm_consensus.protocols.agreement.catch_up import CatchUp
 from swarm_consensus.protocols.agreement.coin import CommonCoin
 from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.effects import (
+    AgreementEffects,
     CaughtUp,
     Decided,
-    Effects,
     InputKept,
+    InstanceOpened,
     Kept,
-    Opened,
     SubjectKept,
     input_key,
 )
-from swarm_consensus.protocols.agreement.errors import InvariantError
+from swarm_consensus.protocols.agreement.errors import AgreementInvariantError
 from swarm_consensus.protocols.agreement.instance import Instance
 from swarm_consensus.protocols.agreement.messages import (
     Message,
@@ -44,7 +44,7 @@ from swarm_consensus.protocols.agreement.messages import (
 )
 from swarm_consensus.protocols.agreement.pending import Pending
 from swarm_consensus.protocols.agreement.settled import Settled
-from swarm_consensus.protocols.agreement.subject import Subject, Subjects, standing_hash
+from swarm_consensus.protocols.agreement.subject import SubjectEpochs, SubjectTable, standing_hash
 from swarm_consensus.protocols.agreement.subset import SubsetRules
 from swarm_consensus.protocols.agreement.telling import Telling
 from swarm_consensus.protocols.agreement.under_way import UnderWay
@@ -79,13 +79,13 @@ class Agreement:
         self._mask_bytes = (len(self.robots) + 7) // 8
         self._serves = serves
         self._now = 0
-        self._subjects = Subjects(config.subjects_max)
+        self._subjects = SubjectTable(config.subjects_max)
         rules = SubsetRules(self.robots, self._me, config.thresholds, config.pieces, coin)
         self._under_way = UnderWay(config, rules, self._subjects, random)
         self._touched: dict[tuple[str, int], Instance] = {}
         self._pending = Pending()
         # Subjects that have advanced; their next epoch may already be decided.
-        self._gone_on: dict[str, Subject] = {}
+        self._gone_on: dict[str, SubjectEpochs] = {}
         self._muted: set[int] = set()
         self.dropped: Counter[str] = Counter()
         self.standing_hash = 0
@@ -120,7 +120,7 @@ class Agreement:
             else:
                 self._under_way[where] = instance
                 if not instance.subset.proposed:
-                    self._pending.opened.append(Opened(*where))
+                    self._pending.opened.append(InstanceOpened(*where))
             self._touched[where] = instance
         for subject in self._subjects:
             self._open_up_to(subject, subject.newest, self._me)
@@ -152,16 +152,16 @@ class Agreement:
 
     def propose(self, subject: str, epoch: int, value: bytes) -> None:
         """
-        Propose this robot's input in an epoch named by `free_epoch` or `Opened`.
+        Propose this robot's input in an epoch named by `free_epoch` or `InstanceOpened`.
 
-        :raises InvariantError: the epoch is not open, already has this robot's input, or the value
-            is too long.
+        :raises AgreementInvariantError: the epoch is not open, already has this robot's input, or
+            the value is too long.
         """
         instance = self._under_way.get((subject, epoch))
         if instance is None and epoch != self.free_epoch(subject):
-            raise InvariantError(f'{subject}/{epoch} is not open to inputs of this robot')
+            raise AgreementInvariantError(f'{subject}/{epoch} is not open to inputs of this robot')
         if len(value) > self.config.value_bytes_max:
-            raise InvariantError(f'{subject}/{epoch}: an input of {len(value)} bytes')
+            raise AgreementInvariantError(f'{subject}/{epoch}: an input of {len(value)} bytes')
         if instance is None:
             instance = self._under_way.open(
                 self._subjects.open(subject), epoch, self._me, self._now
@@ -178,14 +178,14 @@ class Agreement:
         """
         Answer `Decided` with the outcome, which is the same at every honest robot.
 
-        :raises InvariantError: the epoch is not the next one, or the outcome is too long.
+        :raises AgreementInvariantError: the epoch is not the next one, or the outcome is too long.
         """
         record = self._subjects.get(subject)
         instance = self._under_way.get((subject, epoch))
         if record is None or epoch != record.settled + 1 or instance is None or not instance.told:
-            raise InvariantError(f'{subject}/{epoch} is not the one that was decided')
+            raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
         if len(outcome) > self.config.outcome_bytes_max:
-            raise InvariantError(f'{subject}/{epoch}: an outcome of {len(outcome)} bytes')
+            raise AgreementInvariantError(f'{subject}/{epoch}: an outcome of {len(outcome)} bytes')
         self._now_settled(record, epoch, outcome, ((epoch, digest(outcome)),))
         self._gone_on[record.name] = record
 
@@ -197,10 +197,10 @@ class Agreement:
         """
         Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.
 
-        :raises InvariantError: the robot is this one or is not in the swarm.
+        :raises AgreementInvariantError: the robot is this one or is not in the swarm.
         """
         if self._places.get(robot, self._me) == self._me:
-            raise InvariantError(f"'{robot}' is not another robot of the swarm")
+            raise AgreementInvariantError(f"'{robot}' is not another robot of the swarm")
         self._muted.add(self._places[robot])
 
     def heard_of(self, robots: Collection[str]) -> int:
@@ -298,7 +298,7 @@ class Agreement:
             self._telling.answer(place, record, instance, message, self._pending, self._now)
         self._settled.heed(record, instance)
 
-    def _join(self, place: int, message: Statement | Piece) -> Subject | None:
+    def _join(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
         """Open the instance that a message refers to; return None if it cannot be opened now."""
         name, epoch = message.subject, message.epoch
         record = self._subjects.get(name)
@@ -325,7 +325,7 @@ class Agreement:
             self._catch_up.behind(place, name, epoch, self._now)
         return None
 
-    def _help(self, record: Subject, epoch: int, opener: int) -> Subject:
+    def _help(self, record: SubjectEpochs, epoch: int, opener: int) -> SubjectEpochs:
         """
         Join an instance whose outcome this robot learned without taking part.
 
@@ -339,7 +339,7 @@ class Agreement:
         self._settled.add(record, instance)
         return record
 
-    def _open_up_to(self, record: Subject, epoch: int, opener: int) -> None:
+    def _open_up_to(self, record: SubjectEpochs, epoch: int, opener: int) -> None:
         """
         Open an instance that peers have started, and all earlier unsettled ones.
 
@@ -349,7 +349,7 @@ class Agreement:
         for each in range(record.settled + 1, epoch + 1):
             if each not in record.live and not self._catch_up.mute(record.name, each):
                 self._under_way.open(record, each, opener, self._now)
-                self._pending.opened.append(Opened(record.name, each))
+                self._pending.opened.append(InstanceOpened(record.name, each))
 
     def _outcome_told(self, place: int, told: OutcomeNotification) -> None:
         record = self._subjects.get(told.subject)
@@ -407,7 +407,7 @@ class Agreement:
         """Whether there are new statements that `take_effects` has not returned yet."""
         return bool(self._touched)
 
-    def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> Effects | None:
+    def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> AgreementEffects | None:
         """
         Return the pending effects, or None if there are none.
 
@@ -433,7 +433,7 @@ class Agreement:
             self._hand_out(record)
         return self._pending.take()
 
-    def _hand_out(self, record: Subject) -> None:
+    def _hand_out(self, record: SubjectEpochs) -> None:
         """Emit the next decided vector, once, when all earlier epochs are settled."""
         instance = record.live.get(record.settled + 1)
         if instance is not None and instance.subset.vector is not None and not instance.told:
@@ -442,7 +442,11 @@ class Agreement:
             self._pending.decided.append(decided)
 
     def _now_settled(
-        self, record: Subject, epoch: int, outcome: bytes, recent: tuple[tuple[int, bytes], ...]
+        self,
+        record: SubjectEpochs,
+        epoch: int,
+        outcome: bytes,
+        recent: tuple[tuple[int, bytes], ...],
     ) -> None:
         oldest = max(record.settled, epoch - self.config.window) + 1
         missed = tuple(

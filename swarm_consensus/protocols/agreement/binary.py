@@ -23,8 +23,8 @@ from collections.abc import Callable
 from typing import Protocol
 
 from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.rounds import ROUNDS_AHEAD, Rounds
 from swarm_consensus.protocols.agreement.voice import Voice
 
@@ -72,7 +72,7 @@ class BinaryAgreement(Rounds[_Round]):
 
     def __init__(
         self,
-        thresholds: Thresholds,
+        thresholds: QuorumSizes,
         me: int,
         proposer: int,
         voice: Voice,
@@ -97,15 +97,15 @@ class BinaryAgreement(Rounds[_Round]):
             if round_ == self.round:
                 self._advance()
 
-    def _note_word(self, round_: int, kind: Kind, value: int, bit: int) -> bool:
+    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
         at = self._at(round_)
-        if kind is Kind.SUPPORT and value <= 1:
+        if kind is StatementKind.SUPPORT and value <= 1:
             at.support[value] |= bit
-        elif kind is Kind.AUX and value <= 1:
+        elif kind is StatementKind.AUX and value <= 1:
             if at.aux[1 - value] & bit:
                 return False
             at.aux[value] |= bit
-        elif kind is Kind.CONF and 1 <= value <= BOTH:
+        elif kind is StatementKind.CONF and 1 <= value <= BOTH:
             if any(at.conf[saw] & bit for saw in (1, 2, 3) if saw != value):
                 return False
             at.conf[value] |= bit
@@ -117,9 +117,9 @@ class BinaryAgreement(Rounds[_Round]):
     # -- the rules ------------------------------------------------------------------------------
 
     def _begin(self, side: int) -> None:
-        self._say(Kind.SUPPORT, self.round, side)
+        self._say(StatementKind.SUPPORT, self.round, side)
 
-    def _support_again(self, round_: int, kind: Kind) -> None:
+    def _support_again(self, round_: int, kind: StatementKind) -> None:
         self._relay(round_, self._rounds[round_])
 
     def _relay(self, round_: int, at: _Round) -> None:
@@ -129,7 +129,7 @@ class BinaryAgreement(Rounds[_Round]):
                 not at.support[side] >> self._me & 1
                 and (at.support[side] | self._ended[side]).bit_count() >= self._thresholds.honest
             ):
-                self._say(Kind.SUPPORT, round_, side)
+                self._say(StatementKind.SUPPORT, round_, side)
 
     def _advance(self) -> None:
         self._hear_the_end()
@@ -166,7 +166,7 @@ class BinaryAgreement(Rounds[_Round]):
             if supporters >= self._thresholds.honest_majority:
                 at.possible |= 1 << side
                 if not (at.aux[0] | at.aux[1]) >> self._me & 1:
-                    self._say(Kind.AUX, self.round, side)
+                    self._say(StatementKind.AUX, self.round, side)
         if at.saw:
             return
         spoke = at.aux[0] | at.aux[1]
@@ -179,7 +179,7 @@ class BinaryAgreement(Rounds[_Round]):
     def _confirmed(self, at: _Round) -> int:
         """Send CONF; return the union of the sides that n - f robots saw, or 0."""
         if not (at.conf[1] | at.conf[2] | at.conf[3]) >> self._me & 1:
-            self._say(Kind.CONF, self.round, at.saw)
+            self._say(StatementKind.CONF, self.round, at.saw)
         spoke = at.conf[1] | at.conf[2] | at.conf[3]
         alone = [
             (at.conf[1 << side] | self._ended[side] & ~spoke) if at.possible >> side & 1 else 0

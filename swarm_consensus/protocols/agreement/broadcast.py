@@ -22,7 +22,7 @@ from __future__ import annotations
 from hashlib import blake2b
 
 from swarm_consensus.protocols.agreement.messages import DIGEST_BYTES, PIECES_MAX, Piece
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice
 from swarm_consensus.protocols.values import value
 
@@ -125,7 +125,7 @@ class ReliableBroadcast:
     """
 
     def __init__(
-        self, thresholds: Thresholds, me: int, proposer: int, voice: Voice, rules: PieceRules
+        self, thresholds: QuorumSizes, me: int, proposer: int, voice: Voice, rules: PieceRules
     ) -> None:
         self._thresholds = thresholds
         self._me = me

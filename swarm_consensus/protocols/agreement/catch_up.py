@@ -26,7 +26,7 @@ from swarm_consensus.protocols.agreement.messages import (
     Standings,
     StandingsWanted,
 )
-from swarm_consensus.protocols.agreement.subject import Subjects
+from swarm_consensus.protocols.agreement.subject import SubjectTable
 from swarm_consensus.protocols.agreement.telling import Post
 from swarm_consensus.protocols.values import value
 
@@ -109,7 +109,7 @@ class CatchUp:
         config: AgreementConfig,
         robots: tuple[str, ...],
         me: int,
-        subjects: Subjects,
+        subjects: SubjectTable,
         post: Post,
     ) -> None:
         self._config = config

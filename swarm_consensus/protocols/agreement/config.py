@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.agreement.errors import ConfigError
+from swarm_consensus.protocols.agreement.errors import AgreementConfigError
 from swarm_consensus.protocols.agreement.messages import ROBOTS_MAX
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.values import value
 
 # Maximum retry backoff, as a multiple of resend_ticks.
@@ -47,7 +47,7 @@ class AgreementConfig:
     :param budgeted: whether bandwidth is so limited that a response may be late without being lost.
     :param lost: whether this robot lost its persisted state. It then listens until it knows which
         instances were in progress, and stays silent in those.
-    :raises ConfigError: the settings cannot provide the guarantees.
+    :raises AgreementConfigError: the settings cannot provide the guarantees.
     """
 
     robot: str
@@ -67,23 +67,25 @@ class AgreementConfig:
 
     def __post_init__(self) -> None:
         if self.robot not in self.robots:
-            raise ConfigError(f"robot '{self.robot}' is not among the robots of the swarm")
+            raise AgreementConfigError(f"robot '{self.robot}' is not among the robots of the swarm")
         if len(set(self.robots)) != len(self.robots):
-            raise ConfigError('a robot is named twice')
+            raise AgreementConfigError('a robot is named twice')
         if len(self.robots) > ROBOTS_MAX:
-            raise ConfigError(f'{len(self.robots)} robots; the agreement serves {ROBOTS_MAX}')
+            raise AgreementConfigError(
+                f'{len(self.robots)} robots; the agreement serves {ROBOTS_MAX}'
+            )
         for name in _FROM_1:
             if getattr(self, name) < 1:
-                raise ConfigError(f'{name} is {getattr(self, name)}; the least is 1')
+                raise AgreementConfigError(f'{name} is {getattr(self, name)}; the least is 1')
         if self.value_bytes_max < 0:
-            raise ConfigError(f'value_bytes_max is {self.value_bytes_max}; the least is 0')
+            raise AgreementConfigError(f'value_bytes_max is {self.value_bytes_max}; the least is 0')
         # Run their validation now rather than at the first message.
         _ = self.thresholds, self.pieces
 
     @property
-    def thresholds(self) -> Thresholds:
+    def thresholds(self) -> QuorumSizes:
         """Return the quorum thresholds."""
-        return Thresholds(len(self.robots), self.faults_max, self.lies)
+        return QuorumSizes(len(self.robots), self.faults_max, self.lies)
 
     @property
     def pieces(self) -> PieceRules:
@@ -91,4 +93,4 @@ class AgreementConfig:
         try:
             return PieceRules(self.value_bytes_max, self.piece_bytes)
         except ValueError as error:
-            raise ConfigError(str(error)) from None
+            raise AgreementConfigError(str(error)) from None

@@ -16,7 +16,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Send:
+class AgreementSend:
     """
     One message.
 
@@ -92,7 +92,7 @@ def input_key(subject: str, epoch: int, proposer: int) -> str:
 
 
 @value
-class Opened:
+class InstanceOpened:
     """An instance has started and still needs this robot's input."""
 
     subject: str
@@ -142,7 +142,7 @@ class Contradiction:
 
 
 @value
-class Effects:
+class AgreementEffects:
     """
     One batch of effects; the module docstring gives their order.
 
@@ -150,8 +150,8 @@ class Effects:
     """
 
     keep: tuple[tuple[str, Kept | None], ...] = ()
-    send: tuple[Send, ...] = ()
-    opened: tuple[Opened, ...] = ()
+    send: tuple[AgreementSend, ...] = ()
+    opened: tuple[InstanceOpened, ...] = ()
     caught_up: tuple[CaughtUp, ...] = ()
     decided: tuple[Decided, ...] = ()
     contradictions: tuple[Contradiction, ...] = ()

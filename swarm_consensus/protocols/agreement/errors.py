@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 
-class ConfigError(ValueError):
+class AgreementConfigError(ValueError):
     """The settings cannot provide the guarantees; the message explains the fix."""
 
 
-class InvariantError(AssertionError):
+class AgreementInvariantError(AssertionError):
     """The caller or this package violated an invariant; the robot must stop."""

@@ -30,8 +30,8 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.rounds import Rounds
 from swarm_consensus.protocols.agreement.voice import Voice
 
@@ -66,8 +66,11 @@ class _Round:
         self.second = _Half(3)
 
 
-_SUPPORTS = {Kind.SUPPORT: Kind.AUX, Kind.SUPPORT_GRADE: Kind.GRADE}
-_FIRST = frozenset({Kind.SUPPORT, Kind.AUX})
+_SUPPORTS = {
+    StatementKind.SUPPORT: StatementKind.AUX,
+    StatementKind.SUPPORT_GRADE: StatementKind.GRADE,
+}
+_FIRST = frozenset({StatementKind.SUPPORT, StatementKind.AUX})
 
 
 class GradedAgreement(Rounds[_Round]):
@@ -78,7 +81,7 @@ class GradedAgreement(Rounds[_Round]):
     """
 
     def __init__(
-        self, thresholds: Thresholds, me: int, proposer: int, voice: Voice, random: Random
+        self, thresholds: QuorumSizes, me: int, proposer: int, voice: Voice, random: Random
     ) -> None:
         super().__init__(thresholds, me, proposer, voice, _Round)
         self._random = random
@@ -87,8 +90,8 @@ class GradedAgreement(Rounds[_Round]):
     def receive_share(self, sender: int, round_: int, share: bytes) -> None:
         """Ignore the share; this protocol has no common coin."""
 
-    def _note_word(self, round_: int, kind: Kind, value: int, bit: int) -> bool:
-        if kind is Kind.CONF:
+    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
+        if kind is StatementKind.CONF:
             return False
         at = self._at(round_)
         half = at.first if kind in _FIRST else at.second
@@ -105,16 +108,18 @@ class GradedAgreement(Rounds[_Round]):
     # -- the rules ------------------------------------------------------------------------------
 
     def _begin(self, side: int) -> None:
-        self._say(Kind.SUPPORT if self._thresholds.lies else Kind.AUX, self.round, side)
+        self._say(
+            StatementKind.SUPPORT if self._thresholds.lies else StatementKind.AUX, self.round, side
+        )
 
-    def _support_again(self, round_: int, kind: Kind) -> None:
+    def _support_again(self, round_: int, kind: StatementKind) -> None:
         at = self._rounds[round_]
-        self._relay(round_, kind, at.first if kind is Kind.SUPPORT else at.second)
+        self._relay(round_, kind, at.first if kind is StatementKind.SUPPORT else at.second)
 
     def _ended_for(self, value: int) -> int:
         return 0 if value == NEITHER else self._ended[value]
 
-    def _relay(self, round_: int, kind: Kind, half: _Half) -> None:
+    def _relay(self, round_: int, kind: StatementKind, half: _Half) -> None:
         """Relay any value that at least one honest robot supports."""
         for value in range(len(half.support)):
             supporters = half.support[value] | self._ended_for(value)
@@ -124,7 +129,7 @@ class GradedAgreement(Rounds[_Round]):
             ):
                 self._say(kind, round_, value)
 
-    def _filter(self, kind: Kind, half: _Half) -> None:
+    def _filter(self, kind: StatementKind, half: _Half) -> None:
         """Mark values with enough honest support as possible, and vote for the first."""
         if not self._thresholds.lies:
             half.possible = [True] * len(half.possible)
@@ -149,14 +154,14 @@ class GradedAgreement(Rounds[_Round]):
         self._hear_the_end()
         while not (self._through or self.over):
             at = self._at(self.round)
-            self._filter(Kind.SUPPORT, at.first)
+            self._filter(StatementKind.SUPPORT, at.first)
             if at.came_out is None:
                 at.came_out = self._first_half(at.first)
                 if at.came_out is None:
                     return
-                kind = Kind.SUPPORT_GRADE if self._thresholds.lies else Kind.GRADE
+                kind = StatementKind.SUPPORT_GRADE if self._thresholds.lies else StatementKind.GRADE
                 self._say(kind, self.round, at.came_out)
-            self._filter(Kind.SUPPORT_GRADE, at.second)
+            self._filter(StatementKind.SUPPORT_GRADE, at.second)
             if not self._second_half(at.second):
                 return
 

@@ -33,7 +33,7 @@ _SHARE = Bounds(length_max=SHARE_BYTES_MAX)
 _VOTES = Bounds(length_max=8192)
 
 
-class Kind(IntEnum):
+class StatementKind(IntEnum):
     """Type of a vote; the values are part of the wire format."""
 
     SUPPORT = 1  # BVAL: this value has a supporter; both values may be supported
@@ -46,12 +46,15 @@ class Kind(IntEnum):
     @property
     def repeats(self) -> bool:
         """Whether an honest robot may send this kind with several values in one round."""
-        return self in (Kind.SUPPORT, Kind.SUPPORT_GRADE)
+        return self in (StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE)
 
 
 # (kind, round, value, mask of the proposers whose agreements the vote applies to)
 Vote = tuple[
-    Kind, Annotated[int, _ROUND], Annotated[int, Bounds(maximum=3)], Annotated[bytes, _MASK]
+    StatementKind,
+    Annotated[int, _ROUND],
+    Annotated[int, Bounds(maximum=3)],
+    Annotated[bytes, _MASK],
 ]
 # (proposer, hash of the value)
 Link = tuple[Annotated[int, _INDEX], Annotated[bytes, _DIGEST]]

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from swarm_consensus.protocols.agreement.effects import (
+    AgreementEffects,
+    AgreementSend,
     CaughtUp,
     Contradiction,
     Decided,
-    Effects,
+    InstanceOpened,
     Kept,
-    Opened,
-    Send,
 )
 from swarm_consensus.protocols.agreement.messages import Message
 
@@ -30,8 +30,8 @@ class Pending:
         self._keep: dict[str, Kept | None] = {}
         self._drop: dict[str, None] = {}
         self._drop_now = False
-        self._send: list[Send] = []
-        self.opened: list[Opened] = []
+        self._send: list[AgreementSend] = []
+        self.opened: list[InstanceOpened] = []
         self.caught_up: list[CaughtUp] = []
         self.decided: list[Decided] = []
         self.contradictions: list[Contradiction] = []
@@ -56,9 +56,9 @@ class Pending:
 
     def post(self, to: tuple[str, ...], message: Message) -> None:
         """Queue a message; () sends it to all robots."""
-        self._send.append(Send(to, message))
+        self._send.append(AgreementSend(to, message))
 
-    def take(self) -> Effects | None:
+    def take(self) -> AgreementEffects | None:
         """Return the batch and start a new one, or return None if it is empty."""
         if self._keep or self._drop_now:
             # For a key in both, the entry in `_keep` is newer.
@@ -67,7 +67,7 @@ class Pending:
         lists = self._send, self.opened, self.caught_up, self.decided, self.contradictions
         if not self._keep and not any(lists):
             return None
-        effects = Effects(
+        effects = AgreementEffects(
             tuple(self._keep.items()),
             tuple(self._send),
             tuple(self.opened),

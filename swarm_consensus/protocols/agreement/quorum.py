@@ -7,7 +7,7 @@ crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.errors import ConfigError
+from swarm_consensus.protocols.agreement.errors import AgreementConfigError
 from swarm_consensus.protocols.values import value
 
 
@@ -17,14 +17,15 @@ def faults_most(robots: int, lies: bool) -> int:
 
 
 @value
-class Thresholds:
+class QuorumSizes:
     """
     Vote thresholds used by the agreement rules.
 
     :param robots: n, size of the swarm.
     :param faults: f, maximum number of faulty robots.
     :param lies: whether faulty robots may do anything (Byzantine), or only stop (crash).
-    :raises ConfigError: this many faulty robots could break the agreement or block it forever.
+    :raises AgreementConfigError: this many faulty robots could break the agreement or block it
+        forever.
     """
 
     robots: int
@@ -33,7 +34,9 @@ class Thresholds:
 
     def __post_init__(self) -> None:
         if self.robots < 1 or self.faults < 0:
-            raise ConfigError(f'{self.robots} robots of which {self.faults} are faulty: no swarm')
+            raise AgreementConfigError(
+                f'{self.robots} robots of which {self.faults} are faulty: no swarm'
+            )
         most = faults_most(self.robots, self.lies)
         if self.faults <= most:
             return
@@ -45,7 +48,7 @@ class Thresholds:
             else f'of {self.robots} robots {self.robots - self.faults} are no majority, so two '
             'parts of the swarm could decide differently'
         )
-        raise ConfigError(
+        raise AgreementConfigError(
             f'{why}; it takes {needed} robots to bear {self.faults}, and {self.robots} bear {most}'
         )
 

@@ -13,15 +13,15 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Generic, TypeVar
 
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice
 
 # Votes more than this many rounds ahead are ignored and received again after catching up. This
 # bounds the memory that a Byzantine robot can consume.
 ROUNDS_AHEAD = 64
 
-_SUPPORTS = frozenset(kind for kind in Kind if kind.repeats)
+_SUPPORTS = frozenset(kind for kind in StatementKind if kind.repeats)
 
 RoundT = TypeVar('RoundT')
 
@@ -41,7 +41,12 @@ class Rounds(ABC, Generic[RoundT]):
     """
 
     def __init__(
-        self, thresholds: Thresholds, me: int, proposer: int, voice: Voice, round_type: type[RoundT]
+        self,
+        thresholds: QuorumSizes,
+        me: int,
+        proposer: int,
+        voice: Voice,
+        round_type: type[RoundT],
     ) -> None:
         self._thresholds = thresholds
         self._me = me
@@ -62,7 +67,7 @@ class Rounds(ABC, Generic[RoundT]):
         """Restore the votes from before a reboot; call this last in the constructor."""
         for kind, round_, value in tuple(self._voice.votes(self._proposer)):
             self._note(self._me, kind, round_, value)
-            if kind is Kind.END:
+            if kind is StatementKind.END:
                 self.decision = value
         self._advance()
 
@@ -77,7 +82,7 @@ class Rounds(ABC, Generic[RoundT]):
             self._begin(side)
             self._advance()
 
-    def receive(self, sender: int, kind: Kind, round_: int, value: int) -> bool:
+    def receive(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
         """
         Process another robot's vote.
 
@@ -87,7 +92,7 @@ class Rounds(ABC, Generic[RoundT]):
             return True
         if not self._note(sender, kind, round_, value):
             return False
-        if kind is Kind.END or (round_ == self.round and not self._through):
+        if kind is StatementKind.END or (round_ == self.round and not self._through):
             self._advance()
         elif kind in _SUPPORTS and round_ <= self.round:
             # A peer may still be in that round and need support from all robots.
@@ -106,10 +111,10 @@ class Rounds(ABC, Generic[RoundT]):
             at = self._rounds[round_] = self._round_type()
         return at
 
-    def _note(self, sender: int, kind: Kind, round_: int, value: int) -> bool:
+    def _note(self, sender: int, kind: StatementKind, round_: int, value: int) -> bool:
         """Record a robot's vote; return False if it contradicts an earlier one."""
         bit = 1 << sender
-        if kind is not Kind.END:
+        if kind is not StatementKind.END:
             return self._note_word(round_, kind, value, bit)
         if value > 1 or self._ended[1 - value] & bit:
             return False
@@ -117,10 +122,10 @@ class Rounds(ABC, Generic[RoundT]):
         return True
 
     @abstractmethod
-    def _note_word(self, round_: int, kind: Kind, value: int, bit: int) -> bool:
+    def _note_word(self, round_: int, kind: StatementKind, value: int, bit: int) -> bool:
         """Record a vote in a round; return False if it contradicts an earlier one."""
 
-    def _say(self, kind: Kind, round_: int, value: int) -> int:
+    def _say(self, kind: StatementKind, round_: int, value: int) -> int:
         """Cast a vote unless its slot is already filled; return the slot's value."""
         said = self._voice.vote(kind, self._proposer, round_, value)
         self._note(self._me, kind, round_, said)
@@ -133,7 +138,7 @@ class Rounds(ABC, Generic[RoundT]):
         """Start a round with the given value."""
 
     @abstractmethod
-    def _support_again(self, round_: int, kind: Kind) -> None:
+    def _support_again(self, round_: int, kind: StatementKind) -> None:
         """Relay honest support in a round that has already started."""
 
     @abstractmethod
@@ -162,4 +167,4 @@ class Rounds(ABC, Generic[RoundT]):
 
     def _end(self, side: int) -> None:
         """Record the decision and send END."""
-        self.decision = self._say(Kind.END, 0, side)
+        self.decision = self._say(StatementKind.END, 0, side)

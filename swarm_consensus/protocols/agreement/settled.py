@@ -15,7 +15,7 @@ from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.effects import input_key, said_key
 from swarm_consensus.protocols.agreement.instance import Instance
 from swarm_consensus.protocols.agreement.pending import Pending
-from swarm_consensus.protocols.agreement.subject import Subject, Subjects
+from swarm_consensus.protocols.agreement.subject import SubjectEpochs, SubjectTable
 
 # Maximum number of retransmissions of a settled instance for robots that have not confirmed it.
 SETTLED_REPETITIONS_MAX = 8
@@ -30,7 +30,7 @@ class Settled:
     """
 
     def __init__(
-        self, config: AgreementConfig, me: int, subjects: Subjects, pending: Pending
+        self, config: AgreementConfig, me: int, subjects: SubjectTable, pending: Pending
     ) -> None:
         self._config = config
         self._me = me
@@ -52,7 +52,7 @@ class Settled:
             instance.repetitions >= SETTLED_REPETITIONS_MAX for instance in self._instances.values()
         )
 
-    def add(self, record: Subject, instance: Instance) -> None:
+    def add(self, record: SubjectEpochs, instance: Instance) -> None:
         """Add an instance whose epoch is settled."""
         self._instances[record.name, instance.epoch] = instance
         instance.passed |= 1 << self._me
@@ -64,7 +64,7 @@ class Settled:
             name, epoch = next(iter(self._instances))
             self._forget(self._subjects[name], epoch)
 
-    def heed(self, record: Subject, instance: Instance) -> None:
+    def heed(self, record: SubjectEpochs, instance: Instance) -> None:
         """Remove an instance if it is settled and no longer needed."""
         if instance.epoch > record.settled:
             return
@@ -76,7 +76,7 @@ class Settled:
         elif instance.passed.bit_count() >= self._config.thresholds.heard:
             self._forget(record, instance.epoch)
 
-    def _forget(self, record: Subject, epoch: int) -> None:
+    def _forget(self, record: SubjectEpochs, epoch: int) -> None:
         instance = record.live.pop(epoch, None)
         self._instances.pop((record.name, epoch), None)
         if instance is not None:

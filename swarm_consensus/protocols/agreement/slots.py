@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.agreement.messages import Kind, Piece, Statement
+from swarm_consensus.protocols.agreement.messages import Piece, Statement, StatementKind
 from swarm_consensus.protocols.agreement.voice import members
 
 Slot = tuple[object, ...]
@@ -24,7 +24,7 @@ def slots(statement: Statement) -> Iterator[tuple[Slot, object]]:
     for kind, round_, value, mask in statement.votes:
         if not kind.repeats:
             # END is sent once for all rounds.
-            at = 0 if kind is Kind.END else round_
+            at = 0 if kind is StatementKind.END else round_
             for proposer in members(mask):
                 yield (kind, proposer, at), value
     for proposer, round_, share in statement.shares:

@@ -23,7 +23,7 @@ def standing_hash(subject: str, epoch: int) -> int:
     return int.from_bytes(hashed.digest(), 'big') >> 1
 
 
-class Subject:
+class SubjectEpochs:
     """
     Local state of one subject.
 
@@ -64,7 +64,7 @@ class Subject:
         return max(self.settled, *self.live) if self.live else self.settled
 
 
-class Subjects:
+class SubjectTable:
     """
     All subjects with a settled or running epoch at this robot.
 
@@ -73,19 +73,19 @@ class Subjects:
 
     def __init__(self, most: int) -> None:
         self._most = most
-        self._by_name: dict[str, Subject] = {}
+        self._by_name: dict[str, SubjectEpochs] = {}
         self._names: list[str] = []
 
-    def __iter__(self) -> Iterator[Subject]:
+    def __iter__(self) -> Iterator[SubjectEpochs]:
         return iter(self._by_name.values())
 
     def __len__(self) -> int:
         return len(self._names)
 
-    def __getitem__(self, name: str) -> Subject:
+    def __getitem__(self, name: str) -> SubjectEpochs:
         return self._by_name[name]
 
-    def get(self, name: str) -> Subject | None:
+    def get(self, name: str) -> SubjectEpochs | None:
         """Return a subject, if it is known."""
         return self._by_name.get(name)
 
@@ -98,15 +98,15 @@ class Subjects:
         """Return whether a subject is known or can still be added."""
         return name in self._by_name or len(self._names) < self._most
 
-    def open(self, name: str) -> Subject:
+    def open(self, name: str) -> SubjectEpochs:
         """Return a subject, creating it if necessary."""
         record = self._by_name.get(name)
         if record is None:
-            record = self._by_name[name] = Subject(name)
+            record = self._by_name[name] = SubjectEpochs(name)
             insort(self._names, name)
         return record
 
-    def page(self, after: str, count: int) -> tuple[list[Subject], bool]:
+    def page(self, after: str, count: int) -> tuple[list[SubjectEpochs], bool]:
         """Return a sorted page of the subjects after a name, and whether more follow."""
         at = bisect_right(self._names, after)
         names = self._names[at : at + count]

@@ -15,10 +15,10 @@ from random import Random
 from swarm_consensus.protocols.agreement.binary import BinaryAgreement
 from swarm_consensus.protocols.agreement.broadcast import PieceRules, ReliableBroadcast
 from swarm_consensus.protocols.agreement.coin import CommonCoin, coin_name
-from swarm_consensus.protocols.agreement.errors import InvariantError
+from swarm_consensus.protocols.agreement.errors import AgreementInvariantError
 from swarm_consensus.protocols.agreement.graded import GradedAgreement
 from swarm_consensus.protocols.agreement.messages import Piece, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice, members
 from swarm_consensus.protocols.values import value
 
@@ -35,7 +35,7 @@ class SubsetRules:
 
     robots: tuple[str, ...]
     me: int
-    thresholds: Thresholds
+    thresholds: QuorumSizes
     pieces: PieceRules
     coin: CommonCoin | None
 
@@ -100,13 +100,15 @@ class CommonSubset:
         Submit this robot's input.
 
         :returns: the pieces to send to all peers.
-        :raises InvariantError: an input was already submitted, or the value is too long.
+        :raises AgreementInvariantError: an input was already submitted, or the value is too long.
         """
         me = self._rules.me
         if self.proposed:
-            raise InvariantError(f'{self._subject}/{self._epoch}: a second input')
+            raise AgreementInvariantError(f'{self._subject}/{self._epoch}: a second input')
         if len(value) > self._rules.pieces.value_bytes_max:
-            raise InvariantError(f'{self._subject}/{self._epoch}: an input of {len(value)} bytes')
+            raise AgreementInvariantError(
+                f'{self._subject}/{self._epoch}: an input of {len(value)} bytes'
+            )
         self.proposed = True
         pieces = self._rules.pieces.cut(self._subject, self._epoch, me, value)
         for piece in pieces:
@@ -119,7 +121,7 @@ class CommonSubset:
         if self.vector is not None or piece.proposer >= len(self._broadcasts):
             return True
         if sender == self._rules.me and piece.proposer == sender and not self.proposed:
-            raise InvariantError('own pieces come from propose')
+            raise AgreementInvariantError('own pieces come from propose')
         consistent = self._broadcasts[piece.proposer].receive_piece(sender, piece)
         self._turn()
         return consistent

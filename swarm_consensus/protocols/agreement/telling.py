@@ -23,7 +23,7 @@ from swarm_consensus.protocols.agreement.messages import (
     Statement,
 )
 from swarm_consensus.protocols.agreement.pending import Pending
-from swarm_consensus.protocols.agreement.subject import Subject, Subjects
+from swarm_consensus.protocols.agreement.subject import SubjectEpochs, SubjectTable
 
 # Responses to a robot stop once this many bytes were sent to it in a tick.
 BYTES_A_TICK = 65_536
@@ -46,7 +46,7 @@ class Telling:
     """
 
     def __init__(
-        self, robots: tuple[str, ...], subjects: Subjects, resend_ticks: int, post: Post
+        self, robots: tuple[str, ...], subjects: SubjectTable, resend_ticks: int, post: Post
     ) -> None:
         self._robots = robots
         self._subjects = subjects
@@ -83,7 +83,7 @@ class Telling:
         standings = tuple((each.name, each.settled, each.newest) for each in page)
         self._post((self._robots[place],), Standings(wanted.after, standings, more))
 
-    def outcome(self, place: int, record: Subject, now: int) -> None:
+    def outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""
         told = self._told.setdefault(place, {})
         if not record.settled or now < told.get(record.name, 0):
@@ -96,7 +96,7 @@ class Telling:
         message = OutcomeNotification(record.name, record.recent, record.outcome)
         self._post((self._robots[place],), message)
 
-    def over(self, place: int, record: Subject, message: Statement, now: int) -> None:
+    def over(self, place: int, record: SubjectEpochs, message: Statement, now: int) -> None:
         """Respond to a retransmission for an instance that was already removed."""
         outcome = record.digest(message.epoch)
         if message.settled and outcome is not None:
@@ -109,7 +109,7 @@ class Telling:
     def answer(
         self,
         place: int,
-        record: Subject,
+        record: SubjectEpochs,
         instance: Instance,
         message: Statement,
         pending: Pending,

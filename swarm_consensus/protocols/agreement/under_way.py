@@ -11,7 +11,7 @@ from random import Random
 from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.instance import Instance
 from swarm_consensus.protocols.agreement.messages import Statement
-from swarm_consensus.protocols.agreement.subject import Subject, Subjects
+from swarm_consensus.protocols.agreement.subject import SubjectEpochs, SubjectTable
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 
 # Minimum quota of instances that one robot may open on its own.
@@ -27,7 +27,7 @@ class UnderWay(dict[tuple[str, int], Instance]):
     """
 
     def __init__(
-        self, config: AgreementConfig, rules: SubsetRules, subjects: Subjects, random: Random
+        self, config: AgreementConfig, rules: SubsetRules, subjects: SubjectTable, random: Random
     ) -> None:
         super().__init__()
         self._config = config
@@ -49,7 +49,7 @@ class UnderWay(dict[tuple[str, int], Instance]):
         )
         return alone >= share
 
-    def open(self, record: Subject, epoch: int, opener: int, now: int) -> Instance:
+    def open(self, record: SubjectEpochs, epoch: int, opener: int, now: int) -> Instance:
         """Create an instance and register it as running."""
         instance = self.make(record, epoch, opener, now)
         self[record.name, epoch] = instance
@@ -57,7 +57,7 @@ class UnderWay(dict[tuple[str, int], Instance]):
 
     def make(
         self,
-        record: Subject,
+        record: SubjectEpochs,
         epoch: int,
         opener: int,
         now: int,

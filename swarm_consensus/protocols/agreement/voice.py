@@ -15,15 +15,15 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from swarm_consensus.protocols.agreement.messages import Kind, Link, Share, Statement, Vote
+from swarm_consensus.protocols.agreement.messages import Link, Share, Statement, StatementKind, Vote
 
-_REPEATING = frozenset(kind for kind in Kind if kind.repeats)
-_BINDING = frozenset({Kind.AUX, Kind.CONF, Kind.GRADE})
+_REPEATING = frozenset(kind for kind in StatementKind if kind.repeats)
+_BINDING = frozenset({StatementKind.AUX, StatementKind.CONF, StatementKind.GRADE})
 # Placeholder for slots whose key does not include the value.
 _ANY = -1
 
 # (kind, proposer, round, value or _ANY) and the value
-_VoteSlot = tuple[Kind, int, int, int]
+_VoteSlot = tuple[StatementKind, int, int, int]
 
 
 class Voice:
@@ -49,11 +49,11 @@ class Voice:
         self._settled = b''
         self._new_echoes: list[Link] = []
         self._new_readies: list[Link] = []
-        self._new_votes: list[tuple[Kind, int, int, int]] = []
+        self._new_votes: list[tuple[StatementKind, int, int, int]] = []
         self._new_shares: list[Share] = []
         self._settled_told = False
         self._robots = robots
-        self._counts: dict[tuple[Kind, int], int] = {}
+        self._counts: dict[tuple[StatementKind, int], int] = {}
         self.ripe = False
         self.binds = False
         if said is not None:
@@ -92,7 +92,7 @@ class Voice:
             self.ripe |= len(self._readies) == self._robots
         return said
 
-    def vote(self, kind: Kind, proposer: int, round_: int, value: int) -> int:
+    def vote(self, kind: StatementKind, proposer: int, round_: int, value: int) -> int:
         """Vote in the agreement on a proposer; return the value in that slot."""
         slot = (kind, proposer, round_, value if kind in _REPEATING else _ANY)
         said = self._votes.get(slot)
@@ -127,11 +127,11 @@ class Voice:
         """Return the hash that was declared ready for a proposer."""
         return self._readies.get(proposer)
 
-    def voted(self, kind: Kind, proposer: int, round_: int, value: int = _ANY) -> bool:
+    def voted(self, kind: StatementKind, proposer: int, round_: int, value: int = _ANY) -> bool:
         """Return whether a slot is filled; `value` is part of the slot for repeating kinds."""
         return (kind, proposer, round_, value if kind in _REPEATING else _ANY) in self._votes
 
-    def votes(self, proposer: int) -> Iterator[tuple[Kind, int, int]]:
+    def votes(self, proposer: int) -> Iterator[tuple[StatementKind, int, int]]:
         """Yield (kind, round, value) for each vote in the agreement on a proposer."""
         for (kind, about, round_, _), value in self._votes.items():
             if about == proposer:
@@ -213,9 +213,9 @@ def mask_of(robots: Iterable[int]) -> bytes:
     return bits.to_bytes((bits.bit_length() + 7) // 8, 'little')
 
 
-def _grouped(votes: Iterable[tuple[Kind, int, int, int]]) -> tuple[Vote, ...]:
+def _grouped(votes: Iterable[tuple[StatementKind, int, int, int]]) -> tuple[Vote, ...]:
     """Merge votes that differ only in the proposer, in round order."""
-    groups: dict[tuple[Kind, int, int], int] = {}
+    groups: dict[tuple[StatementKind, int, int], int] = {}
     for kind, proposer, round_, value in votes:
         key = (kind, round_, value)
         groups[key] = groups.get(key, 0) | 1 << proposer

@@ -11,9 +11,9 @@ from swarm_consensus.protocols.allocation.bidder import Bidder
 from swarm_consensus.protocols.allocation.board import Board
 from swarm_consensus.protocols.allocation.bundle import Bend, Bundle
 from swarm_consensus.protocols.allocation.config import BidderConfig, Method
-from swarm_consensus.protocols.allocation.effects import Send
+from swarm_consensus.protocols.allocation.effects import AllocationSend
 from swarm_consensus.protocols.allocation.errors import AllocationError, ScoringError
-from swarm_consensus.protocols.allocation.field import Field
+from swarm_consensus.protocols.allocation.field import OpenTasks
 from swarm_consensus.protocols.allocation.greedy import (
     Assignment,
     best_assignment,
@@ -32,11 +32,11 @@ from swarm_consensus.protocols.allocation.scoring import (
     PATH_LENGTH,
     SCORING_NAMES,
     TIME_DISCOUNTED,
+    PlannedRoute,
     RuleScoring,
     Scoring,
     ScoringSetting,
     UserPathScoring,
-    Way,
 )
 from swarm_consensus.protocols.allocation.terms import Difference
 from swarm_consensus.protocols.allocation.values import Task, Worker
@@ -59,17 +59,17 @@ __all__ = [
     'Board',
     'Bundle',
     'Difference',
-    'Field',
+    'OpenTasks',
     'Message',
     'Method',
     'RuleScoring',
     'Scoring',
     'ScoringError',
     'ScoringSetting',
-    'Send',
+    'AllocationSend',
     'Task',
     'UserPathScoring',
-    'Way',
+    'PlannedRoute',
     'Worker',
     'best_assignment',
     'sequential_greedy',

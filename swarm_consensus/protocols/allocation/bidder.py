@@ -26,9 +26,9 @@ import numpy as np
 from swarm_consensus.protocols.allocation.board import Board
 from swarm_consensus.protocols.allocation.bundle import Bend, Bundle, first_missing
 from swarm_consensus.protocols.allocation.config import BidderConfig, Method
-from swarm_consensus.protocols.allocation.effects import Send
+from swarm_consensus.protocols.allocation.effects import AllocationSend
 from swarm_consensus.protocols.allocation.errors import AllocationError
-from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
+from swarm_consensus.protocols.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.protocols.allocation.greedy import (
     Assignment,
     best_assignment,
@@ -75,7 +75,7 @@ class Bidder:
         self._random = random
         self._worker: Worker | None = None
         self._tasks: dict[str, Task] = {}
-        self._field = Field(())
+        self._field = OpenTasks(())
         self._suited: Flags = np.zeros(0, bool)
         self._version = 0
         # None until the first statement, which supersedes the bids of an earlier boot.
@@ -92,7 +92,7 @@ class Bidder:
         self._compare_at = self._next_comparison()
         # Statements to relay: the due tick and the number of duplicates received since.
         self._relays: dict[str, tuple[int, int]] = {}
-        self._sends: list[Send] = []
+        self._sends: list[AllocationSend] = []
         # Understaffed multi-robot tasks: when the wait started, and when their backoff ends.
         self._unfilled_since: dict[str, int] = {}
         self._resting_until: dict[str, int] = {}
@@ -214,7 +214,9 @@ class Bidder:
         if self._config.compare_ticks and self._ticks >= self._compare_at:
             self._compare_at = self._next_comparison()
             if self.board.statements:
-                self._sends.append(Send((), BidsHash(self.board.hash(), self._terms.hash)))
+                self._sends.append(
+                    AllocationSend((), BidsHash(self.board.hash(), self._terms.hash))
+                )
         for name in [n for n, until in self._resting_until.items() if until <= self._ticks]:
             del self._resting_until[name]
             self.rebid()
@@ -227,16 +229,20 @@ class Bidder:
         elif isinstance(message, BidTerms):
             self._terms.put(sender, message.terms)
             if not message.answer:
-                self._sends.append(Send((sender,), BidTerms(self._terms.own, answer=True)))
+                self._sends.append(
+                    AllocationSend((sender,), BidTerms(self._terms.own, answer=True))
+                )
         elif isinstance(message, BidsHash):
             if self._terms.is_news(sender, message.terms):
-                self._sends.append(Send((sender,), BidTerms(self._terms.own)))
+                self._sends.append(AllocationSend((sender,), BidTerms(self._terms.own)))
             if message.hash != self.board.hash():
-                self._sends.append(Send((sender,), BidsKnown(self.board.known())))
+                self._sends.append(AllocationSend((sender,), BidsKnown(self.board.known())))
         else:
             self._send_statements(self.board.newer_than(message.rows), (sender,))
             if not message.answer and self.board.lacks(message.rows):
-                self._sends.append(Send((sender,), BidsKnown(self.board.known(), answer=True)))
+                self._sends.append(
+                    AllocationSend((sender,), BidsKnown(self.board.known(), answer=True))
+                )
 
     def _hear(self, sender: str, statement: BidStatement) -> None:
         robot = statement.robot
@@ -278,7 +284,7 @@ class Bidder:
         """
         if self._tasks_changed:
             self._tasks_changed = False
-            before, self._field = self._field, Field(self._tasks.values())
+            before, self._field = self._field, OpenTasks(self._tasks.values())
             self.bundle.move_to(before, self._field)
             self._suited = self._find_suited()
             self.board.set_field(self._field)
@@ -294,7 +300,7 @@ class Bidder:
         self._watch_unfilled()
         self._pass_on()
 
-    def take_sends(self) -> list[Send]:
+    def take_sends(self) -> list[AllocationSend]:
         """Return the messages queued since the last call."""
         sends, self._sends = self._sends, []
         return sends
@@ -350,7 +356,7 @@ class Bidder:
         if self._worker is not None:
             workers.append(self._worker)
 
-        def assign(field: Field) -> Assignment:
+        def assign(field: OpenTasks) -> Assignment:
             if self._config.method is Method.OPTIMAL:
                 return best_assignment(field, workers, self._scoring, now_s)
             bundle_max = self._config.bundle_max
@@ -371,7 +377,7 @@ class Bidder:
             self._config.robot, self._config.incarnation, self._version, rows, worker
         )
         self.board.put(statement)
-        self._sends.append(Send((), Bids((statement,))))
+        self._sends.append(AllocationSend((), Bids((statement,))))
 
     def _watch_unfilled(self) -> None:
         """Back off from multi-robot tasks that have been understaffed for too long."""
@@ -404,7 +410,9 @@ class Bidder:
 
     def _send_statements(self, statements: list[BidStatement], to: tuple[str, ...]) -> None:
         for start in range(0, len(statements), STATEMENTS_MAX):
-            self._sends.append(Send(to, Bids(tuple(statements[start : start + STATEMENTS_MAX]))))
+            self._sends.append(
+                AllocationSend(to, Bids(tuple(statements[start : start + STATEMENTS_MAX])))
+            )
 
     def _next_comparison(self) -> int:
         period = self._config.compare_ticks

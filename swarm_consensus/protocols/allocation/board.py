@@ -13,7 +13,7 @@ import hashlib
 
 import numpy as np
 
-from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
+from swarm_consensus.protocols.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.protocols.allocation.messages import HASH_BYTES, BidStatement, KnownRow
 
 
@@ -31,7 +31,7 @@ class Board:
         self._bids: dict[str, dict[str, float]] = {}
         self.absent: frozenset[str] = frozenset()
         self._hash = b''
-        self._field = Field(())
+        self._field = OpenTasks(())
         # For each task in the field, the bid to beat and whether this robot wins a tie with it.
         self._to_beat: Floats = np.zeros(0)
         self._beaten_by_equal: Flags = np.zeros(0, bool)
@@ -101,7 +101,7 @@ class Board:
 
     # -- winners -----------------------------------------------------------------------------------
 
-    def set_field(self, field: Field) -> None:
+    def set_field(self, field: OpenTasks) -> None:
         """Set the open tasks."""
         self._field = field
         self._to_beat = np.zeros(len(field))

@@ -20,8 +20,8 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
-from swarm_consensus.protocols.allocation.scoring import Scoring, Way
+from swarm_consensus.protocols.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.protocols.allocation.scoring import PlannedRoute, Scoring
 from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.values import value
 
@@ -43,7 +43,7 @@ class Bend:
     bid: float
 
 
-class Choice:
+class NextTask:
     """
     The task that a robot would add next.
 
@@ -95,12 +95,12 @@ class Bundle:
 
     def choose(
         self,
-        field: Field,
+        field: OpenTasks,
         worker: Worker,
         now_s: float,
         scoring: Scoring,
         beats: Callable[[Floats], Flags],
-    ) -> Choice | None:
+    ) -> NextTask | None:
         """
         Return the next task to add, or None if no available task has a positive gain.
 
@@ -109,7 +109,7 @@ class Bundle:
         :param beats: returns which tasks the given bids would win.
         """
         path = tuple([field.places[name] for name in self.path])
-        gains = scoring.gains(Way(field, worker, now_s, path))
+        gains = scoring.gains(PlannedRoute(field, worker, now_s, path))
         positions = gains.argmax(axis=0)
         gain = gains[positions, np.arange(len(field))]
         bid = np.minimum(gain, self.bids[-1]) if self.bids else gain
@@ -121,9 +121,9 @@ class Bundle:
         highest = bid[possible].max()
         among = np.flatnonzero(possible & (bid == highest))
         place = int(among[gain[among].argmax()])
-        return Choice(place, int(positions[place]), float(bid[place]), float(gain[place]))
+        return NextTask(place, int(positions[place]), float(bid[place]), float(gain[place]))
 
-    def take(self, field: Field, choice: Choice) -> None:
+    def take(self, field: OpenTasks, choice: NextTask) -> None:
         """Add the task that was just chosen to the bundle and the path."""
         name = field.names[choice.place]
         nothing = np.full(len(field), -np.inf)
@@ -152,7 +152,7 @@ class Bundle:
         del self.names[number], self.bids[number], self._then[number]
         self.path.remove(name)
 
-    def first_surpassed(self, field: Field, beats: Callable[[Floats], Flags]) -> int:
+    def first_surpassed(self, field: OpenTasks, beats: Callable[[Floats], Flags]) -> int:
         """
         Return the index of the first task that another task would now displace.
 
@@ -171,7 +171,7 @@ class Bundle:
                 return number
         return len(self.names)
 
-    def move_to(self, before: Field, after: Field) -> None:
+    def move_to(self, before: OpenTasks, after: OpenTasks) -> None:
         """Remap the stored bids to a new field, marking its new tasks as unavailable."""
         if not self._then:
             return

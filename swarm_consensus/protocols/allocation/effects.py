@@ -7,7 +7,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Send:
+class AllocationSend:
     """
     A message to send.
 

@@ -16,7 +16,7 @@ Flags = NDArray[np.bool_]
 _NEVER_S = np.inf
 
 
-class Field:
+class OpenTasks:
     """
     Open tasks sorted by name; scoring identifies a task by its index.
 

@@ -12,10 +12,10 @@ from collections.abc import Callable, Sequence
 
 import numpy as np
 
-from swarm_consensus.protocols.allocation.bundle import Bundle, Choice
+from swarm_consensus.protocols.allocation.bundle import Bundle, NextTask
 from swarm_consensus.protocols.allocation.errors import AllocationError
-from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
-from swarm_consensus.protocols.allocation.scoring import Scoring, Way
+from swarm_consensus.protocols.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.protocols.allocation.scoring import PlannedRoute, Scoring
 from swarm_consensus.protocols.allocation.values import Worker
 from swarm_consensus.protocols.values import value
 
@@ -38,7 +38,11 @@ class Assignment:
 
 
 def sequential_greedy(
-    field: Field, workers: Sequence[Worker], scoring: Scoring, bundle_max: int, now_s: float = 0.0
+    field: OpenTasks,
+    workers: Sequence[Worker],
+    scoring: Scoring,
+    bundle_max: int,
+    now_s: float = 0.0,
 ) -> Assignment:
     """
     Assign tasks in descending bid order until no task has a positive gain.
@@ -53,7 +57,7 @@ def sequential_greedy(
     suited = {robot: field.suited(worker) for robot, worker in robots.items()}
     places = np.array([task.robots for task in field.tasks], int)
     total = 0.0
-    offers: dict[str, Choice] = {}
+    offers: dict[str, NextTask] = {}
 
     def offer(robot: str) -> None:
         bundle = bundles[robot]
@@ -81,7 +85,7 @@ def sequential_greedy(
 
 
 def best_assignment(
-    field: Field, workers: Sequence[Worker], scoring: Scoring, now_s: float = 0.0
+    field: OpenTasks, workers: Sequence[Worker], scoring: Scoring, now_s: float = 0.0
 ) -> Assignment:
     """
     Assign at most one task to each robot, maximizing the total gain.
@@ -101,7 +105,7 @@ def best_assignment(
         return Assignment(bundles, 0.0)
     rows = []
     for worker in robots.values():
-        gains: Floats = scoring.gains(Way(field, worker, now_s, ()))[0]
+        gains: Floats = scoring.gains(PlannedRoute(field, worker, now_s, ()))[0]
         rows.append(np.where(field.suited(worker) & (gains > 0), gains, 0.0)[columns])
     matrix = np.array(rows)
     total = 0.0
@@ -109,12 +113,12 @@ def best_assignment(
         gain = float(matrix[row, column])
         if gain > 0:
             robot = list(robots)[row]
-            bundles[robot].take(field, Choice(columns[column], 0, gain, gain))
+            bundles[robot].take(field, NextTask(columns[column], 0, gain, gain))
             total += gain
     return Assignment(bundles, total)
 
 
-def without_unfilled(field: Field, assign: Callable[[Field], Assignment]) -> Assignment:
+def without_unfilled(field: OpenTasks, assign: Callable[[OpenTasks], Assignment]) -> Assignment:
     """
     Repeat the assignment without understaffed tasks, so that no robot waits for them.
 
@@ -130,7 +134,7 @@ def without_unfilled(field: Field, assign: Callable[[Field], Assignment]) -> Ass
         if not lacking:
             return assignment
         gone = max(lacking, key=lambda name: (lacking[name], name))
-        field = Field([task for task in field.tasks if task.task != gone])
+        field = OpenTasks([task for task in field.tasks if task.task != gone])
 
 
 def _check_names(workers: Sequence[Worker], robots: dict[str, Worker]) -> None:

@@ -18,7 +18,7 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.protocols.allocation.errors import AllocationError, ScoringError
-from swarm_consensus.protocols.allocation.field import Field, Flags, Floats
+from swarm_consensus.protocols.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX, Worker
 from swarm_consensus.protocols.values import value
 
@@ -61,7 +61,7 @@ class ScoringSetting:
 
 
 @value
-class Way:
+class PlannedRoute:
     """
     A robot's position and the ordered tasks that it executes from there.
 
@@ -69,7 +69,7 @@ class Way:
     :param path: task indexes in the field.
     """
 
-    field: Field
+    field: OpenTasks
     worker: Worker
     now_s: float
     path: tuple[int, ...]
@@ -106,7 +106,7 @@ class Scoring(ABC):
     """Interface for scoring paths."""
 
     @abstractmethod
-    def gains(self, way: Way) -> Floats:
+    def gains(self, way: PlannedRoute) -> Floats:
         """
         Return the gain of each task at each position in the path.
 
@@ -132,7 +132,7 @@ class RuleScoring(Scoring):
         self._setting = setting
         self._log_discount = math.log(setting.discount)
 
-    def gains(self, way: Way) -> Floats:
+    def gains(self, way: PlannedRoute) -> Floats:
         """Return the gains; see `Scoring.gains`."""
         field, worker, path = way.field, way.worker, way.path
         speed = worker.speed_mps
@@ -218,7 +218,7 @@ class UserPathScoring(Scoring):
         self._function = function
         self._possible = RuleScoring(ScoringSetting(rule=PATH_LENGTH, cost_per_m=0.0))
 
-    def gains(self, way: Way) -> Floats:
+    def gains(self, way: PlannedRoute) -> Floats:
         """Return the gains; see `Scoring.gains`."""
         gains = self._possible.gains(way)
         without = self._score(way)
@@ -229,7 +229,7 @@ class UserPathScoring(Scoring):
             for position in range(len(path) + 1):
                 if np.isfinite(gains[position, place]):
                     longer = (*path[:position], place, *path[position:])
-                    whole = Way(way.field, way.worker, way.now_s, longer)
+                    whole = PlannedRoute(way.field, way.worker, way.now_s, longer)
                     gains[position, place] = self._score(whole) - without
         return gains
 
@@ -237,7 +237,7 @@ class UserPathScoring(Scoring):
         """Return the rule's name; the user must ensure that its code matches on all robots."""
         return {'scoring': self._name}
 
-    def _score(self, way: Way) -> float:
+    def _score(self, way: PlannedRoute) -> float:
         if not way.path:
             return 0.0
         told = []

@@ -11,46 +11,59 @@ crash a peer, exhaust its memory or push its clock arbitrarily far ahead.
 """
 
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
-from swarm_consensus.protocols.crdt.effects import Effects, Image, Keep, Own, Send, Standing
-from swarm_consensus.protocols.crdt.kinds import Kind, Write
-from swarm_consensus.protocols.crdt.local_writes import RefusedError
+from swarm_consensus.protocols.crdt.effects import (
+    Image,
+    Own,
+    ReplicaEffects,
+    ReplicaMetadata,
+    ReplicaSend,
+    ReplicaWrite,
+)
+from swarm_consensus.protocols.crdt.kinds import SharedKind, Write
+from swarm_consensus.protocols.crdt.local_writes import WriteRefusedError
 from swarm_consensus.protocols.crdt.messages import (
     MESSAGE_TYPES,
     Delta,
-    Digest,
     Dots,
     Message,
     Pull,
     Pulled,
+    StateDigest,
 )
-from swarm_consensus.protocols.crdt.operations import Action, Item, Operation, items_at, page
+from swarm_consensus.protocols.crdt.operations import (
+    Action,
+    SharedItem,
+    SharedOperation,
+    items_at,
+    page,
+)
 from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.protocols.crdt.settlement import Settlement
-from swarm_consensus.protocols.crdt.state import State
+from swarm_consensus.protocols.crdt.state import ReplicaState
 
 __all__ = [
     'MESSAGE_TYPES',
     'Action',
     'Delta',
-    'Digest',
+    'StateDigest',
     'Dots',
-    'Effects',
+    'ReplicaEffects',
     'Image',
-    'Item',
-    'Keep',
-    'Kind',
+    'SharedItem',
+    'ReplicaWrite',
+    'SharedKind',
     'Message',
-    'Operation',
+    'SharedOperation',
     'Own',
     'Pull',
     'Pulled',
-    'RefusedError',
+    'WriteRefusedError',
     'Replica',
     'ReplicaConfig',
-    'Send',
+    'ReplicaSend',
     'Settlement',
-    'Standing',
-    'State',
+    'ReplicaMetadata',
+    'ReplicaState',
     'Write',
     'items_at',
     'page',

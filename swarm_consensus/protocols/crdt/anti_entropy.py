@@ -13,20 +13,20 @@ from random import Random
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.context import Context
 from swarm_consensus.protocols.crdt.deltas import SPAN_WIRE_BYTES
-from swarm_consensus.protocols.crdt.effects import Send
+from swarm_consensus.protocols.crdt.effects import ReplicaSend
 from swarm_consensus.protocols.crdt.kinds import Write
 from swarm_consensus.protocols.crdt.messages import (
     BUCKETS,
     HASH_BYTES,
-    Digest,
     Dots,
     HashRange,
     Pull,
     Pulled,
+    StateDigest,
     context_in,
     tabled,
 )
-from swarm_consensus.protocols.crdt.state import State
+from swarm_consensus.protocols.crdt.state import ReplicaState
 
 # Maximum factor by which an idle replica's digest interval grows.
 BACKOFF_MAX = 8
@@ -46,7 +46,7 @@ class AntiEntropy:
     """
 
     def __init__(
-        self, config: ReplicaConfig, random: Random, state: State, dropped: Counter[str]
+        self, config: ReplicaConfig, random: Random, state: ReplicaState, dropped: Counter[str]
     ) -> None:
         self._config = config
         self._random = random
@@ -64,10 +64,10 @@ class AntiEntropy:
         self._asked = ''
         self._timeout_tick = 0
         self._answered = 0
-        self._send: list[Send] = []
+        self._send: list[ReplicaSend] = []
         self.in_step = False
 
-    def take(self) -> list[Send]:
+    def take(self) -> list[ReplicaSend]:
         """Return and clear the queued messages."""
         send, self._send = self._send, []
         return send
@@ -114,18 +114,18 @@ class AntiEntropy:
             self._pull(self._random.choice(list(self._differing)))
 
     def _tell(self) -> None:
-        self._send.append(Send(self._digest()))
+        self._send.append(ReplicaSend(self._digest()))
         spread = self._random.randrange(-(self._interval // 4), self._interval // 4 + 1)
         self._digest_tick = self._ticks + max(1, self._interval + spread)
         self._interval = min(2 * self._interval, BACKOFF_MAX * self._config.digest_ticks)
 
-    def _digest(self) -> Digest:
+    def _digest(self) -> StateDigest:
         state = self._state
-        return Digest(state.context.level, state.context_hash(), state.content_hash())
+        return StateDigest(state.context.level, state.context_hash(), state.content_hash())
 
     # -- pulling ----------------------------------------------------------------------------------
 
-    def compare(self, sender: str, digest: Digest) -> bool:
+    def compare(self, sender: str, digest: StateDigest) -> bool:
         """Process a peer's digest; return whether it matches the local state."""
         if digest == self._digest():
             self._differing.pop(sender, None)
@@ -150,7 +150,7 @@ class AntiEntropy:
         self._pull_tick = self._ticks + self._config.pull_ticks
         writers, spans = tabled(list(state.context.spans()))
         pull = Pull(self._number, state.context.level, writers, spans, state.bucket_hashes())
-        self._send.append(Send(pull, peer))
+        self._send.append(ReplicaSend(pull, peer))
 
     def pulled(self, sender: str, message: Pulled) -> bool:
         """Process the end of a pull response; return whether it matches the pending pull."""
@@ -189,13 +189,13 @@ class AntiEntropy:
             if more:
                 break
             pieces += 1
-            self._send.append(Send(delta, sender))
+            self._send.append(ReplicaSend(delta, sender))
         if not more and level <= pull.level:
             more = self._tell_dots(sender, pull)
         # Offer the level only if nothing was missing, because these deltas may be lost.
         lacks = pieces or more
         more = more or (pieces > 0 and level > pull.level)
-        self._send.append(Send(Pulled(pull.number, more, 0 if lacks else level), sender))
+        self._send.append(ReplicaSend(Pulled(pull.number, more, 0 if lacks else level), sender))
         return there
 
     def _tell_dots(self, sender: str, pull: Pull) -> bool:
@@ -222,7 +222,7 @@ class AntiEntropy:
             room -= len(found[3]) + SPAN_WIRE_BYTES
             told.append(found)
         dots = Dots(self._state.context.level, writers, spans, tuple(told))
-        self._send.append(Send(dots, sender))
+        self._send.append(ReplicaSend(dots, sender))
         return len(told) < len(differing)
 
     def _range(self, bucket: int, count_max: int) -> HashRange:

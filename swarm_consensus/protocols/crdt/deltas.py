@@ -14,7 +14,7 @@ WRITER_WIRE_BYTES = 170
 SPAN_WIRE_BYTES = 24
 
 
-class Piece:
+class DeltaBuilder:
     """Builder for one delta."""
 
     def __init__(self, bytes_max: int) -> None:
@@ -63,16 +63,16 @@ def deltas_of(writes: Iterable[Write], removed: Iterable[Dot], bytes_max: int) -
     :param removed: dots of writes that are no longer live.
     :param bytes_max: approximate maximum wire size of a delta.
     """
-    piece = Piece(bytes_max)
+    piece = DeltaBuilder(bytes_max)
     for write in writes:
         if not piece.has_room(write):
             yield piece.delta()
-            piece = Piece(bytes_max)
+            piece = DeltaBuilder(bytes_max)
         piece.add(write)
     for writer, first, last in _spans_of(removed):
         if not piece.has_room_for_span:
             yield piece.delta()
-            piece = Piece(bytes_max)
+            piece = DeltaBuilder(bytes_max)
         piece.add_span(writer, first, last)
     if not piece.empty:
         yield piece.delta()

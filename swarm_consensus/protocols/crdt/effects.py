@@ -34,7 +34,7 @@ class Own:
 
 
 @value
-class Standing:
+class ReplicaMetadata:
     """
     A replica's persistent state, other than its live writes.
 
@@ -57,7 +57,7 @@ class Standing:
 
 
 @value
-class Keep:
+class ReplicaWrite:
     """
     Changes to persist.
 
@@ -65,11 +65,11 @@ class Keep:
     """
 
     writes: tuple[tuple[Dot, Write | None], ...]
-    standing: Standing
+    standing: ReplicaMetadata
 
 
 @value
-class Send:
+class ReplicaSend:
     """
     A message to send.
 
@@ -81,7 +81,7 @@ class Send:
 
 
 @value
-class Effects:
+class ReplicaEffects:
     """
     One batch of effects.
 
@@ -93,8 +93,8 @@ class Effects:
     :param void: live writes of peers that a settlement invalidated.
     """
 
-    keep: Keep | None = None
-    send: tuple[Send, ...] = ()
+    keep: ReplicaWrite | None = None
+    send: tuple[ReplicaSend, ...] = ()
     changed: tuple[str, ...] = ()
     lost: tuple[Write, ...] = ()
     void: tuple[Write, ...] = ()
@@ -102,7 +102,7 @@ class Effects:
 
 @value
 class Image:
-    """A replica's stored state at shutdown: its `Standing` and its live writes."""
+    """A replica's stored state at shutdown: its `ReplicaMetadata` and its live writes."""
 
-    standing: Standing
+    standing: ReplicaMetadata
     writes: tuple[Write, ...]

@@ -40,7 +40,7 @@ _SUMS = struct.Struct('>QQ')
 SUMS_BYTES = _SUMS.size
 
 
-class Kind(IntEnum):
+class SharedKind(IntEnum):
     """The type of a value in the shared state; a key may hold one of each."""
 
     REGISTER = 1
@@ -50,7 +50,7 @@ class Kind(IntEnum):
     COUNTER = 5
 
 
-SETS = frozenset({Kind.GROW_SET, Kind.ADD_SET})
+SETS = frozenset({SharedKind.GROW_SET, SharedKind.ADD_SET})
 REQUEST = 6
 
 # Key, kind, set element (or empty), writer, sequence, register timestamp (or 0), and register value
@@ -71,15 +71,15 @@ def is_well_formed(key: str, kind: int, item: bytes, time: int, value: bytes) ->
     """Return whether the bounds-checked fields of a write are consistent."""
     if not key:
         return False
-    if kind == Kind.REGISTER:
+    if kind == SharedKind.REGISTER:
         return not item
     if time:
         return False
-    if kind in (Kind.COUNTER, REQUEST):
+    if kind in (SharedKind.COUNTER, REQUEST):
         if len(value) != SUMS_BYTES or max(_SUMS.unpack(value)) > COUNT_MAX:
             return False
         return bool(item) == (kind == REQUEST)
-    return not item if kind == Kind.MULTI else not value
+    return not item if kind == SharedKind.MULTI else not value
 
 
 def pack_sums(up: int, down: int) -> bytes:

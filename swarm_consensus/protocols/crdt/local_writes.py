@@ -24,17 +24,17 @@ from swarm_consensus.protocols.crdt.kinds import (
     KEY_CHARACTERS_MAX,
     REQUEST,
     SETS,
-    Kind,
+    SharedKind,
     Write,
     newest_of_each,
     pack_sums,
     unpack_sums,
 )
-from swarm_consensus.protocols.crdt.operations import Action, Operation
-from swarm_consensus.protocols.crdt.state import WRITE_OVERHEAD_BYTES, State, size_of
+from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
+from swarm_consensus.protocols.crdt.state import WRITE_OVERHEAD_BYTES, ReplicaState, size_of
 
 
-class RefusedError(ValueError):
+class WriteRefusedError(ValueError):
     """The write is invalid; the message says what to change."""
 
 
@@ -53,10 +53,10 @@ class LocalWrites(ABC):
         self._random = random
         self._clock = HybridClock(config.ahead_ms_max)
         if image is None:
-            self.state = State()
+            self.state = ReplicaState()
             self._own: dict[str, Own] = {}
         else:
-            self.state = State(image.standing.context, image.writes)
+            self.state = ReplicaState(image.standing.context, image.writes)
             self._own = {own.name: own for own in image.standing.own}
         # An abandoned name is never reused, even if its successor is settled.
         self._taken_name = next(reversed(self._own), '')
@@ -91,14 +91,14 @@ class LocalWrites(ABC):
         """Return the level of this replica's settled history."""
         return self.state.context.level
 
-    def apply(self, operation: Operation, now_ms: int, request_id: str = '') -> bool:
+    def apply(self, operation: SharedOperation, now_ms: int, request_id: str = '') -> bool:
         """
         Apply a user's operation.
 
         :param now_ms: the robot's clock in milliseconds; may run backward.
         :param request_id: see `increment`.
         :returns: False if there was nothing to remove.
-        :raises RefusedError: the operation is invalid; nothing was changed.
+        :raises WriteRefusedError: the operation is invalid; nothing was changed.
         """
         key, content = operation.key, operation.content
         if operation.action is Action.PUT:
@@ -108,7 +108,7 @@ class LocalWrites(ABC):
         elif operation.action is Action.ADD:
             self.add(key, content)
         elif operation.action is Action.GROW:
-            self.add(key, content, Kind.GROW_SET)
+            self.add(key, content, SharedKind.GROW_SET)
         elif operation.action is Action.INCREMENT:
             self.increment(key, operation.amount, request_id)
         elif operation.action is Action.DISCARD:
@@ -122,31 +122,31 @@ class LocalWrites(ABC):
         Set a last-writer-wins register.
 
         :param now_ms: the robot's clock in milliseconds; may run backward.
-        :raises RefusedError: the key or value is out of bounds, or the state is full.
+        :raises WriteRefusedError: the key or value is out of bounds, or the state is full.
         """
         self._check(key, value=value)
-        self._write(key, Kind.REGISTER, b'', self._clock.now(now_ms), value)
+        self._write(key, SharedKind.REGISTER, b'', self._clock.now(now_ms), value)
 
     def assign(self, key: str, value: bytes) -> None:
         """Set a multi-value register, replacing all seen values; raises like `put`."""
         self._check(key, value=value)
-        self._write(key, Kind.MULTI, b'', 0, value)
+        self._write(key, SharedKind.MULTI, b'', 0, value)
 
-    def add(self, key: str, item: bytes, kind: Kind = Kind.ADD_SET) -> None:
+    def add(self, key: str, item: bytes, kind: SharedKind = SharedKind.ADD_SET) -> None:
         """
         Add an element to an add-wins or a grow-only set.
 
         Adding an existing element is still a new write, so it survives concurrent removals.
         """
         if kind not in SETS:
-            raise RefusedError(f'{kind.name} is no set')
+            raise WriteRefusedError(f'{kind.name} is no set')
         self._check(key, item=item)
         self._write(key, kind, item, 0, b'')
 
     def discard(self, key: str, item: bytes) -> bool:
         """Remove an element from an add-wins set; return whether it was present."""
         self._check(key, item=item)
-        return self._take_away(self.state.slot(key, Kind.ADD_SET, item))
+        return self._take_away(self.state.slot(key, SharedKind.ADD_SET, item))
 
     def increment(self, key: str, amount: int, request_id: str = '') -> None:
         """
@@ -161,9 +161,9 @@ class LocalWrites(ABC):
         change = max(0, amount), max(0, -amount)
         sums, mine = self._added(key, *change)
         if max(sums) > COUNT_MAX:
-            raise RefusedError(f'the counter would leave the range of {COUNT_MAX} steps')
+            raise WriteRefusedError(f'the counter would leave the range of {COUNT_MAX} steps')
         # Replace only this replica's previous write; the other replicas' sums remain.
-        self._write(key, Kind.COUNTER, b'', 0, pack_sums(*sums), mine)
+        self._write(key, SharedKind.COUNTER, b'', 0, pack_sums(*sums), mine)
         if request:
             self._make(key, REQUEST, request, 0, pack_sums(*change), [])
             self._forget_requests()
@@ -196,17 +196,17 @@ class LocalWrites(ABC):
                 if robot_of(write[3]) != self.config.robot:
                     continue
                 self._take_away([write])
-                counters = self.state.slot(key, Kind.COUNTER)
+                counters = self.state.slot(key, SharedKind.COUNTER)
                 # If the counter was removed meanwhile, the increment was removed with it.
                 if any(robot_of(each[3]) == self.config.robot for each in counters):
                     up, down = unpack_sums(write[6])
                     sums, mine = self._added(key, down, up)
                     value = pack_sums(*[min(each, COUNT_MAX) for each in sums])
-                    self._make(key, Kind.COUNTER, b'', 0, value, mine)
+                    self._make(key, SharedKind.COUNTER, b'', 0, value, mine)
 
     def _added(self, key: str, up: int, down: int) -> tuple[tuple[int, int], list[Write]]:
         """Return this replica's increased sums and the writes that they replace."""
-        mine = [w for w in self.state.slot(key, Kind.COUNTER) if w[3] == self.name]
+        mine = [w for w in self.state.slot(key, SharedKind.COUNTER) if w[3] == self.name]
         for write in newest_of_each(mine):
             before = unpack_sums(write[6])
             up, down = up + before[0], down + before[1]
@@ -230,22 +230,22 @@ class LocalWrites(ABC):
 
     def _check(self, key: str, item: bytes = b'', value: bytes = b'') -> None:
         if not 1 <= len(key) <= KEY_CHARACTERS_MAX:
-            raise RefusedError(f'the key has {len(key)} characters; 1 to {KEY_CHARACTERS_MAX}')
+            raise WriteRefusedError(f'the key has {len(key)} characters; 1 to {KEY_CHARACTERS_MAX}')
         try:
             key.encode()
         except UnicodeEncodeError:
-            raise RefusedError(f'the key {key!r} is no text that UTF-8 can hold') from None
+            raise WriteRefusedError(f'the key {key!r} is no text that UTF-8 can hold') from None
         if len(item) > ITEM_BYTES_MAX:
-            raise RefusedError(f'the element has {len(item)} bytes; {ITEM_BYTES_MAX} at most')
+            raise WriteRefusedError(f'the element has {len(item)} bytes; {ITEM_BYTES_MAX} at most')
         if len(value) > self.config.value_bytes_max:
-            raise RefusedError(
+            raise WriteRefusedError(
                 f'the value has {len(value)} bytes; {self.config.value_bytes_max} at most'
             )
 
     def _write(
         self,
         key: str,
-        kind: Kind,
+        kind: SharedKind,
         item: bytes,
         time: int,
         value: bytes,
@@ -254,7 +254,7 @@ class LocalWrites(ABC):
         old = self.state.slot(key, kind, item) if replaced is None else replaced
         grows = len(key) + len(item) + len(value) + WRITE_OVERHEAD_BYTES - size_of(old)
         if grows > 0 and self.state.size + grows > self.config.bytes_max:
-            raise RefusedError(
+            raise WriteRefusedError(
                 f'the shared state has {self.state.size} bytes, {self.config.bytes_max} at most; '
                 'remove keys'
             )
@@ -299,7 +299,7 @@ class LocalWrites(ABC):
         """Reissue writes of settled names under the current name."""
         newest = {(w[0], w[1], w[2], w[3]): w for w in writes}
         for key, kind, item, _writer, _sequence, time, value in newest.values():
-            if kind != Kind.COUNTER:
+            if kind != SharedKind.COUNTER:
                 self._make(key, kind, item, time, value, [])
                 continue
             sums, mine = self._added(key, *unpack_sums(value))

@@ -1,7 +1,7 @@
 """
 Messages between replicas. Each is self-contained and may be lost, delayed or duplicated.
 
-A `Delta` is a state to be joined. `Digest`, `Pull`, `Dots` and `Pulled` implement anti-entropy
+A `Delta` is a state to be joined. `StateDigest`, `Pull`, `Dots` and `Pulled` implement anti-entropy
 (replica.py). `check` validates a peer's message beyond its field bounds before it is used.
 """
 
@@ -55,7 +55,7 @@ class Delta:
 
 
 @value
-class Digest:
+class StateDigest:
     """
     Summary of the sender's state; equal states have equal hashes.
 
@@ -119,13 +119,13 @@ class Pulled:
     level: _Level
 
 
-Message = Delta | Digest | Pull | Dots | Pulled
-MESSAGE_TYPES: tuple[type[Message], ...] = (Delta, Digest, Pull, Dots, Pulled)
+Message = Delta | StateDigest | Pull | Dots | Pulled
+MESSAGE_TYPES: tuple[type[Message], ...] = (Delta, StateDigest, Pull, Dots, Pulled)
 
 
 def check(message: Message) -> str:
     """Return why a bounds-checked message is invalid, or '' if it is valid."""
-    if isinstance(message, (Digest, Pulled)):
+    if isinstance(message, (StateDigest, Pulled)):
         return ''
     writers = message.writers
     count = len(writers)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from enum import IntEnum
 
-from swarm_consensus.protocols.crdt.kinds import Kind, count_of, items_of, values_of, winner
-from swarm_consensus.protocols.crdt.state import State
+from swarm_consensus.protocols.crdt.kinds import SharedKind, count_of, items_of, values_of, winner
+from swarm_consensus.protocols.crdt.state import ReplicaState
 from swarm_consensus.protocols.values import value
 
 
@@ -22,7 +22,7 @@ class Action(IntEnum):
 
 
 @value
-class Operation:
+class SharedOperation:
     """
     One change to the shared state.
 
@@ -37,7 +37,7 @@ class Operation:
 
 
 @value
-class Item:
+class SharedItem:
     """
     A key's content of one type.
 
@@ -47,7 +47,7 @@ class Item:
     """
 
     key: str
-    kind: Kind
+    kind: SharedKind
     values: tuple[bytes, ...] = ()
     count: int = 0
 
@@ -57,23 +57,25 @@ class Item:
         return len(self.key) + sum(map(len, self.values))
 
 
-def items_at(state: State, key: str) -> tuple[Item, ...]:
+def items_at(state: ReplicaState, key: str) -> tuple[SharedItem, ...]:
     """Return a key's content as one item per type, or () if it is empty."""
     return tuple(_item(state, key, kind) for kind in state.kinds_of(key))
 
 
-def _item(state: State, key: str, kind: Kind) -> Item:
+def _item(state: ReplicaState, key: str, kind: SharedKind) -> SharedItem:
     writes = state.writes_of(key, kind)
-    if kind is Kind.COUNTER:
-        return Item(key, kind, (), count_of(writes))
-    if kind is Kind.REGISTER:
-        return Item(key, kind, (winner(writes)[6],))
-    return Item(key, kind, values_of(writes) if kind is Kind.MULTI else items_of(writes))
+    if kind is SharedKind.COUNTER:
+        return SharedItem(key, kind, (), count_of(writes))
+    if kind is SharedKind.REGISTER:
+        return SharedItem(key, kind, (winner(writes)[6],))
+    return SharedItem(
+        key, kind, values_of(writes) if kind is SharedKind.MULTI else items_of(writes)
+    )
 
 
 def page(
-    state: State, prefix: str, after: str, count_max: int, bytes_max: int
-) -> tuple[tuple[Item, ...], bool]:
+    state: ReplicaState, prefix: str, after: str, count_max: int, bytes_max: int
+) -> tuple[tuple[SharedItem, ...], bool]:
     """
     Return a sorted page of items whose keys have a prefix, and whether more follow.
 
@@ -82,7 +84,7 @@ def page(
     :param bytes_max: maximum bytes of keys and values; the first key is returned regardless of
         size.
     """
-    found: list[Item] = []
+    found: list[SharedItem] = []
     keys = size = 0
     for key in state.keys_from(max(prefix, after)):
         if not key.startswith(prefix):

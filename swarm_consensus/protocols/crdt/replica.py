@@ -2,7 +2,7 @@
 One replica of the shared state: local writes, and anti-entropy with the others.
 
 Writes are broadcast immediately, in one delta per step, which suffices if nothing is lost. To
-repair losses, each replica periodically sends hashes of its state (`Digest`). A replica that
+repair losses, each replica periodically sends hashes of its state (`StateDigest`). A replica that
 differs pulls from one robot at a time, sending the dots it has seen. It receives the writes it
 lacks, and the live hashes of differing key buckets, which reveal removals. Each part of a response
 is useful even if the rest is lost.
@@ -18,16 +18,23 @@ from swarm_consensus.protocols.crdt.anti_entropy import AntiEntropy
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.context import Context, Dot
 from swarm_consensus.protocols.crdt.deltas import deltas_of
-from swarm_consensus.protocols.crdt.effects import Effects, Image, Keep, Own, Send, Standing
+from swarm_consensus.protocols.crdt.effects import (
+    Image,
+    Own,
+    ReplicaEffects,
+    ReplicaMetadata,
+    ReplicaSend,
+    ReplicaWrite,
+)
 from swarm_consensus.protocols.crdt.ids import boot_of, level_of, robot_of
 from swarm_consensus.protocols.crdt.kinds import REQUEST, Write
 from swarm_consensus.protocols.crdt.local_writes import LocalWrites
 from swarm_consensus.protocols.crdt.messages import (
     Delta,
-    Digest,
     Dots,
     Message,
     Pull,
+    StateDigest,
     check,
     tabled,
 )
@@ -141,7 +148,7 @@ class Replica(LocalWrites):
             self.dropped[problem] += 1
         elif isinstance(message, Delta):
             self._join(message, now_ms)
-        elif isinstance(message, Digest):
+        elif isinstance(message, StateDigest):
             self.heard_level(message.level)
             if self._peers.compare(sender, message):
                 # The peer has seen all of this replica's writes.
@@ -291,19 +298,19 @@ class Replica(LocalWrites):
 
     # -- effects ----------------------------------------------------------------------------------
 
-    def take_effects(self) -> Effects | None:
+    def take_effects(self) -> ReplicaEffects | None:
         """Return the pending effects, or None if there are none."""
         self._try_to_adopt()
         if self._doubled and self.ready:
             self._take_back()
         self._unkept.update(self.state.take_news())
         said, self._said = self._said, {}
-        send: list[Send] = []
+        send: list[ReplicaSend] = []
         if said:
             writes = [write for write in said.values() if write is not None]
             removed = [dot for dot, write in said.items() if write is None]
             for delta in deltas_of(writes, removed, self.config.message_bytes_max):
-                send.append(Send(delta))
+                send.append(ReplicaSend(delta))
         send += self._peers.take()
         changed = tuple(self.state.take_touched())
         lost, self._lost = tuple(self._lost), []
@@ -313,21 +320,23 @@ class Replica(LocalWrites):
             keep = self._take_keep()
         if keep is None and not send and not changed and not lost and not void:
             return None
-        return Effects(keep, tuple(send), changed, lost, void)
+        return ReplicaEffects(keep, tuple(send), changed, lost, void)
 
-    def _take_keep(self) -> Keep | None:
+    def _take_keep(self) -> ReplicaWrite | None:
         self._flush_tick = None
         self._must_keep = False
         if not self._unkept and not self._standing_changed:
             return None
         self._standing_changed = False
         unkept, self._unkept = self._unkept, {}
-        return Keep(tuple(unkept.items()), self._standing())
+        return ReplicaWrite(tuple(unkept.items()), self._standing())
 
-    def _standing(self) -> Standing:
+    def _standing(self) -> ReplicaMetadata:
         context: Context = self.state.context
         writers, spans = tabled(list(context.spans()))
-        return Standing(tuple(self._own.values()), context.level, writers, spans, self._settlement)
+        return ReplicaMetadata(
+            tuple(self._own.values()), context.level, writers, spans, self._settlement
+        )
 
     def image(self) -> Image:
         """Return the replica's complete persistent state."""

@@ -21,8 +21,8 @@ import struct
 import zlib
 
 from swarm_consensus.protocols.crdt.context import Context, Dot
-from swarm_consensus.protocols.crdt.deltas import Piece
-from swarm_consensus.protocols.crdt.kinds import REQUEST, Kind, Write
+from swarm_consensus.protocols.crdt.deltas import DeltaBuilder
+from swarm_consensus.protocols.crdt.kinds import REQUEST, SharedKind, Write
 from swarm_consensus.protocols.crdt.messages import BUCKETS, HASH_BYTES, Delta, HashRange, tabled
 
 # Approximate memory used by a write, excluding its key, element and value.
@@ -37,7 +37,7 @@ _ROW = struct.Struct('>HQ')
 _RANGE = struct.Struct('>QQ')
 
 
-class State:
+class ReplicaState:
     """
     Live writes and the dots that were seen.
 
@@ -98,10 +98,10 @@ class State:
         """Return the live writes of a register, a counter or one element of a set."""
         return list(self._keys.get(key, {}).get((kind, item), ()))
 
-    def kinds_of(self, key: str) -> list[Kind]:
+    def kinds_of(self, key: str) -> list[SharedKind]:
         """Return the user-visible types stored under a key, sorted."""
         kinds = {kind for kind, _ in self._keys.get(key, {})} - {REQUEST}
-        return [Kind(kind) for kind in sorted(kinds)]
+        return [SharedKind(kind) for kind in sorted(kinds)]
 
     def write_at(self, writer: str, sequence: int) -> Write | None:
         """Return the live write of a dot, or None if there is none."""
@@ -274,7 +274,7 @@ class State:
         :param bytes_max: approximate maximum wire size of a piece; a single write may be larger.
         """
         writers = self.context.rows.keys() | self._live.keys()
-        piece = Piece(bytes_max)
+        piece = DeltaBuilder(bytes_max)
         for writer in sorted(writers):
             if writer in self.context.rows:
                 spans = self.context.missing(writer, other)
@@ -291,7 +291,7 @@ class State:
             for first, last in spans:
                 if not piece.has_room_for_span:
                     yield piece.delta()
-                    piece = Piece(bytes_max)
+                    piece = DeltaBuilder(bytes_max)
                 while place < len(ordered) and ordered[place] < first:
                     place += 1
                 while place < len(ordered) and ordered[place] <= last:
@@ -302,7 +302,7 @@ class State:
                             piece.add_span(writer, first, write[4] - 1)
                             first = write[4]
                         yield piece.delta()
-                        piece = Piece(bytes_max)
+                        piece = DeltaBuilder(bytes_max)
                     piece.add(write)
                     place += 1
                 piece.add_span(writer, first, last)
@@ -380,7 +380,7 @@ def size_of(writes: Iterable[Write]) -> int:
     return sum(len(w[0]) + len(w[2]) + len(w[6]) + WRITE_OVERHEAD_BYTES for w in writes)
 
 
-def whole(state: State) -> Delta:
+def whole(state: ReplicaState) -> Delta:
     """Return a whole state as one delta; for tests and for small states."""
     spans = [span for span in state.context.spans() if span[2]]
     writers, wire = tabled(spans)

@@ -11,8 +11,8 @@ import zlib
 
 from swarm_consensus.protocols.event_log import chunks, segments
 from swarm_consensus.protocols.event_log.mcap import Definitions
-from swarm_consensus.protocols.event_log.producers import Run
-from swarm_consensus.protocols.event_log.records import Record
+from swarm_consensus.protocols.event_log.producers import ProducerRun
+from swarm_consensus.protocols.event_log.records import StreamRecord
 from swarm_consensus.protocols.event_log.segments import Origin
 from swarm_consensus.protocols.values import value
 
@@ -22,7 +22,7 @@ class BatchError(ValueError):
 
 
 @value
-class Batch:
+class RecordBatch:
     """
     A part of a stream.
 
@@ -35,28 +35,30 @@ class Batch:
 
     first: int
     end: int
-    records: tuple[Record, ...]
-    runs: tuple[Run, ...] = ()
-    before: tuple[Run, ...] = ()
+    records: tuple[StreamRecord, ...]
+    runs: tuple[ProducerRun, ...] = ()
+    before: tuple[ProducerRun, ...] = ()
 
 
-def checksum_of(record: Record) -> int:
+def checksum_of(record: StreamRecord) -> int:
     """Return the non-zero checksum used to compare a record between robots."""
     head = struct.pack('<QQQ', record.offset, record.time_ns, record.published_ns)
     return zlib.crc32(record.data, zlib.crc32(record.key.encode(), zlib.crc32(head))) or 1
 
 
-def runs_from(runs: list[Run], offset: int) -> list[Run]:
+def runs_from(runs: list[ProducerRun], offset: int) -> list[ProducerRun]:
     """Return the runs trimmed to start at an offset."""
     found = []
     for run in runs:
         past = max(0, offset - run.offset)
         if past < run.count:
-            found.append(Run(run.producer, run.number + past, run.offset + past, run.count - past))
+            found.append(
+                ProducerRun(run.producer, run.number + past, run.offset + past, run.count - past)
+            )
     return found
 
 
-def encode(batch: Batch, stream: str) -> bytes:
+def encode(batch: RecordBatch, stream: str) -> bytes:
     """Serialize a batch."""
     head = segments.begin(Origin(0, batch.first, batch.end, 0, batch.before), stream, '')
     new = list(dict.fromkeys([record.channel for record in batch.records]))
@@ -65,7 +67,7 @@ def encode(batch: Batch, stream: str) -> bytes:
     return head + chunks.encode(batch.records, len(head), 0, numbers, new, batch.runs, span)
 
 
-def decode(data: bytes) -> Batch:
+def decode(data: bytes) -> RecordBatch:
     """
     Deserialize a batch.
 
@@ -83,7 +85,7 @@ def decode(data: bytes) -> Batch:
     return batch
 
 
-def _decoded(data: bytes) -> Batch:
+def _decoded(data: bytes) -> RecordBatch:
     found = segments.read_origin(data)
     chunk = None if found is None else chunks.chunk_at(data, found[1], found[1])
     if found is None or chunk is None:
@@ -93,4 +95,4 @@ def _decoded(data: bytes) -> Batch:
     chunks.define(data, at, definitions)
     records = chunks.decode(data, at, definitions.channels)
     runs = chunks.runs_of(data, at)
-    return Batch(origin.first, origin.end, tuple(records), tuple(runs), origin.runs)
+    return RecordBatch(origin.first, origin.end, tuple(records), tuple(runs), origin.runs)

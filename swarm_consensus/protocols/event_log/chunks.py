@@ -16,8 +16,8 @@ import zlib
 
 from swarm_consensus.protocols.event_log import mcap
 from swarm_consensus.protocols.event_log.mcap import Definitions, Opcode
-from swarm_consensus.protocols.event_log.producers import Run
-from swarm_consensus.protocols.event_log.records import Channel, Record
+from swarm_consensus.protocols.event_log.producers import ProducerRun
+from swarm_consensus.protocols.event_log.records import Channel, StreamRecord
 from swarm_consensus.protocols.values import value
 
 MARK = b'\x9e\xc3swarm\x01'
@@ -43,7 +43,7 @@ _PLACE_BYTES = 16
 
 
 @value
-class Chunk:
+class ChunkIndex:
     """
     Location and summary of a chunk.
 
@@ -70,12 +70,12 @@ class Chunk:
 
 
 def encode(
-    records: Sequence[Record],
+    records: Sequence[StreamRecord],
     at: int,
     epoch: int,
     numbers: Mapping[Channel, int],
     new: Sequence[Channel],
-    runs: Sequence[Run] = (),
+    runs: Sequence[ProducerRun] = (),
     span: tuple[int, int] | None = None,
 ) -> bytes:
     """
@@ -134,14 +134,14 @@ def _index(number: int, places: array[int]) -> bytes:
     return _INDEX.pack(Opcode.MESSAGE_INDEX, len(content) + 6, number, len(content)) + content
 
 
-def _keys_of(records: Sequence[Record]) -> bytes:
+def _keys_of(records: Sequence[StreamRecord]) -> bytes:
     if not any(each.key for each in records):
         return b''
     keys = [each.key.encode() for each in records]
     return b''.join([_KEY.pack(len(key)) + key for key in keys])
 
 
-def chunk_at(data: bytes, at: int, place: int) -> Chunk | None:
+def chunk_at(data: bytes, at: int, place: int) -> ChunkIndex | None:
     """
     Return the chunk at index `at`, or None if it is missing, truncated or corrupt.
 
@@ -161,10 +161,10 @@ def chunk_at(data: bytes, at: int, place: int) -> Chunk | None:
         or zlib.crc32(memoryview(data)[body : body + size]) != checksum
     ):
         return None
-    return Chunk(place, whole, epoch, first, last, earliest_ns, latest_ns)
+    return ChunkIndex(place, whole, epoch, first, last, earliest_ns, latest_ns)
 
 
-def find(data: bytes, at: int, begin: int) -> Chunk | None:
+def find(data: bytes, at: int, begin: int) -> ChunkIndex | None:
     """
     Return the next intact chunk from `at` on, or None if there is none.
 
@@ -185,7 +185,7 @@ def _contents(data: bytes, at: int) -> tuple[int, int, int, int, bool]:
     return at + _MARK_AT + _CONTENTS_HEAD, first, count, runs, bool(keys)
 
 
-def runs_of(data: bytes, at: int) -> list[Run]:
+def runs_of(data: bytes, at: int) -> list[ProducerRun]:
     """Return the producer runs of an intact chunk."""
     place, first, _, count, _ = _contents(data, at)
     found = []
@@ -193,7 +193,7 @@ def runs_of(data: bytes, at: int) -> list[Run]:
         begin, records, number, size = _RUN.unpack_from(data, place)
         place += _RUN.size + size
         name = data[place - size : place].decode()
-        found.append(Run(name, number, first + begin, records))
+        found.append(ProducerRun(name, number, first + begin, records))
     return found
 
 
@@ -203,7 +203,9 @@ def define(data: bytes, at: int, definitions: Definitions) -> None:
     definitions.read(data, at + _CHUNK_HEAD + mcap.PREFIX.size + size, len(data))
 
 
-def decode(data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0) -> list[Record]:
+def decode(
+    data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0
+) -> list[StreamRecord]:
     """
     Return the records of an intact chunk.
 
@@ -232,5 +234,7 @@ def decode(data: bytes, at: int, channels: Mapping[int, Channel], begin: int = 0
         offset = first + ((sequence - first) & _SEQUENCE)
         if offset >= begin:
             channel = channels.get(number, UNKNOWN)
-            found.append(Record(offset, time_ns, published_ns, data[content:place], channel, key))
+            found.append(
+                StreamRecord(offset, time_ns, published_ns, data[content:place], channel, key)
+            )
     return found

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.protocols.event_log.records import Append, Appended
+from swarm_consensus.protocols.event_log.records import Appended, RecordAppend
 from swarm_consensus.protocols.values import value
 
 # Maximum number of tracked producers; the least recently active is evicted first.
@@ -18,7 +18,7 @@ PRODUCERS_MAX = 1_000
 
 
 @value
-class Run:
+class ProducerRun:
     """
     Consecutive records from one producer.
 
@@ -35,12 +35,12 @@ class Run:
 class Producers:
     """The last run of each producer."""
 
-    def __init__(self, runs: Iterable[Run] = ()) -> None:
-        self._runs: dict[str, Run] = {}
+    def __init__(self, runs: Iterable[ProducerRun] = ()) -> None:
+        self._runs: dict[str, ProducerRun] = {}
         for run in runs:
             self.note(run)
 
-    def note(self, run: Run) -> None:
+    def note(self, run: ProducerRun) -> None:
         """Record a written run."""
         # Reinsert at the end to keep the producers ordered by their last write.
         self._runs.pop(run.producer, None)
@@ -48,7 +48,7 @@ class Producers:
         if len(self._runs) > PRODUCERS_MAX:
             del self._runs[next(iter(self._runs))]
 
-    def repeated(self, append: Append) -> Appended:
+    def repeated(self, append: RecordAppend) -> Appended:
         """Return how many of the records are duplicates, and the offset of the first."""
         run = self._runs.get(append.producer) if append.producer else None
         if run is None:
@@ -64,6 +64,6 @@ class Producers:
         return other
 
     @property
-    def runs(self) -> tuple[Run, ...]:
+    def runs(self) -> tuple[ProducerRun, ...]:
         """Return all runs, least recently written first."""
         return tuple(self._runs.values())

@@ -49,7 +49,7 @@ class NewRecord:
 
 
 @value
-class Append:
+class RecordAppend:
     """
     Records from one producer that are written atomically.
 
@@ -83,7 +83,7 @@ class Appended:
 
 
 @value
-class Record:
+class StreamRecord:
     """
     A record of a stream.
 
@@ -136,7 +136,7 @@ class Missing:
 
 
 @value
-class Page:
+class StreamPage:
     """
     A page of records read from a stream.
 
@@ -145,7 +145,7 @@ class Page:
     :param missing: records in this page's range that no longer exist.
     """
 
-    records: tuple[Record, ...]
+    records: tuple[StreamRecord, ...]
     next: int
     end: int
     missing: tuple[Missing, ...] = ()
@@ -173,7 +173,7 @@ class StreamSettings:
         return min(16 << 20, self.bytes_max // 8)
 
 
-def refusal_reason(append: Append, settings: StreamSettings) -> str:
+def refusal_reason(append: RecordAppend, settings: StreamSettings) -> str:
     """Return why a stream refuses the records and how to fix it, or '' if it accepts them."""
     if not append.records:
         return 'there is no record to write'

@@ -15,9 +15,9 @@ import struct
 import zlib
 
 from swarm_consensus.protocols.event_log import chunks, mcap
-from swarm_consensus.protocols.event_log.chunks import Chunk
+from swarm_consensus.protocols.event_log.chunks import ChunkIndex
 from swarm_consensus.protocols.event_log.mcap import Definitions, Opcode
-from swarm_consensus.protocols.event_log.producers import Run
+from swarm_consensus.protocols.event_log.producers import ProducerRun
 from swarm_consensus.protocols.event_log.records import Channel
 from swarm_consensus.protocols.values import value
 
@@ -62,7 +62,7 @@ class Origin:
     first: int
     end: int = 0
     latest_ns: int = 0
-    runs: tuple[Run, ...] = ()
+    runs: tuple[ProducerRun, ...] = ()
 
 
 def begin(origin: Origin, stream: str, profile: str) -> bytes:
@@ -118,7 +118,7 @@ def read_origin(data: bytes) -> tuple[Origin, int] | None:
     for _ in range(count):
         number, offset, records, length = _RUN.unpack_from(content, place)
         place += _RUN.size + length
-        runs.append(Run(content[place - length : place].decode(), number, offset, records))
+        runs.append(ProducerRun(content[place - length : place].decode(), number, offset, records))
     return Origin(epoch, first, end, latest_ns, tuple(runs)), at + size
 
 
@@ -161,7 +161,7 @@ class Contents:
         self.epoch = 0
         self.closed = True
 
-    def add(self, chunk: Chunk) -> None:
+    def add(self, chunk: ChunkIndex) -> None:
         """Append a chunk to the index."""
         self.at.append(chunk.at)
         self.first.append(chunk.first)

@@ -38,7 +38,7 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.fusion.effects import Effects, Send
+from swarm_consensus.protocols.fusion.effects import FusionEffects, FusionSend
 from swarm_consensus.protocols.fusion.messages import (
     AGE_US_MAX,
     SHARES_MAX,
@@ -114,7 +114,7 @@ def sums_of(mass: Mass) -> NDArray[np.float64] | None:
 
 
 @dataclass(slots=True)
-class Link:
+class FlowLink:
     """
     One end of a link.
 
@@ -160,7 +160,7 @@ class Averaging:
         self._size = config.width + 2
         self._input: Mass = np.zeros(self._size, dtype=np.int64)
         self.mass: Mass = np.zeros(self._size, dtype=np.int64)
-        self.links: OrderedDict[str, Link] = OrderedDict()
+        self.links: OrderedDict[str, FlowLink] = OrderedDict()
         self.dropped: Counter[str] = Counter()
         self._now = now
         self._round_due = now + random.randrange(config.round_ticks)
@@ -252,16 +252,16 @@ class Averaging:
 
     # -- links ------------------------------------------------------------------------------------
 
-    def _open(self, robot: str) -> Link:
+    def _open(self, robot: str) -> FlowLink:
         zero: Mass = np.zeros(self._size, dtype=np.int64)
-        link = self.links[robot] = Link(next(self._sessions), zero, zero.copy())
+        link = self.links[robot] = FlowLink(next(self._sessions), zero, zero.copy())
         return link
 
     def _drop(self, robot: str) -> None:
         """Drop the link to a partner and reverse its flows."""
         self._take_back(self.links.pop(robot))
 
-    def _take_back(self, link: Link) -> None:
+    def _take_back(self, link: FlowLink) -> None:
         self.mass += link.out - link.got
         link.out, link.got = np.zeros_like(link.out), np.zeros_like(link.got)
         link.open, link.sequence = False, 0
@@ -373,7 +373,7 @@ class Averaging:
 
     # -- output ------------------------------------------------------------------------------------
 
-    def take_effects(self) -> Effects | None:
+    def take_effects(self) -> FusionEffects | None:
         """Return the messages to send now, or None."""
         if self._now < self._round_due:
             return None
@@ -412,4 +412,4 @@ class Averaging:
             oldest_us=oldest,
             shares=tuple(shares),
         )
-        return Effects((Send(message, f'shares {self.config.topic}', tuple(served)),))
+        return FusionEffects((FusionSend(message, f'shares {self.config.topic}', tuple(served)),))

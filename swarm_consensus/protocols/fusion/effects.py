@@ -7,7 +7,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Send:
+class FusionSend:
     """
     A message to send.
 
@@ -22,7 +22,7 @@ class Send:
 
 
 @value
-class Effects:
+class FusionEffects:
     """One batch of effects."""
 
-    send: tuple[Send, ...] = ()
+    send: tuple[FusionSend, ...] = ()

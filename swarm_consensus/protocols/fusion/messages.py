@@ -28,7 +28,7 @@ Place = Annotated[int, Bounds(maximum=ROBOTS_MAX - 1)]
 
 
 @value
-class Item:
+class RelayItem:
     """
     One robot's data on one topic, as relayed between robots.
 
@@ -95,7 +95,7 @@ class Hello:
 class Items:
     """Items from any origin, for robots that lack them."""
 
-    items: Annotated[tuple[Item, ...], Bounds(length_max=ITEMS_MAX)]
+    items: Annotated[tuple[RelayItem, ...], Bounds(length_max=ITEMS_MAX)]
 
 
 # (robot, incarnation, sequence)

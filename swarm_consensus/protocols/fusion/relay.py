@@ -25,14 +25,14 @@ import hashlib
 import heapq
 from random import Random
 
-from swarm_consensus.protocols.fusion.effects import Effects, Send
+from swarm_consensus.protocols.fusion.effects import FusionEffects, FusionSend
 from swarm_consensus.protocols.fusion.messages import (
     DIGESTS_MAX,
     ITEMS_MAX,
     TRAVEL_US_MAX,
     Hello,
-    Item,
     Items,
+    RelayItem,
     RelayMessage,
     Vector,
     Version,
@@ -71,8 +71,8 @@ class Relay:
         self,
         config: RelayConfig,
         random: Random,
-        admit: Callable[[Item], int],
-        vouch: Callable[[Item], bool] = lambda item: True,
+        admit: Callable[[RelayItem], int],
+        vouch: Callable[[RelayItem], bool] = lambda item: True,
         wants: Callable[[str], bool] = lambda topic: True,
     ) -> None:
         self._config = config
@@ -93,7 +93,7 @@ class Relay:
         self._ends: list[tuple[int, str, str, Version]] = []
         self._live = 0
         self._own: Version = (config.incarnation, 0)
-        self._out: list[Send] = []
+        self._out: list[FusionSend] = []
         self._now = 0
         self._beat = 0
         self._hello_due = random.randrange(config.hello_ticks)
@@ -107,7 +107,7 @@ class Relay:
         """Return the number of elapsed ticks."""
         return self._now
 
-    def held(self, topic: str) -> dict[str, Item]:
+    def held(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
         found = self._topics.get(topic)
         if found is None:
@@ -146,7 +146,7 @@ class Relay:
 
     # -- inputs -----------------------------------------------------------------------------------
 
-    def put(self, item: Item, life: int = FOR_EVER) -> None:
+    def put(self, item: RelayItem, life: int = FOR_EVER) -> None:
         """
         Publish an item and broadcast it to the neighbours immediately.
 
@@ -158,7 +158,7 @@ class Relay:
         known = self._keep(item, life)
         known.vouched = True
         known.relayed = self._now
-        self._out.append(Send(Items((item,)), f'item {item.topic}'))
+        self._out.append(FusionSend(Items((item,)), f'item {item.topic}'))
 
     def receive(self, sender: str, message: RelayMessage) -> None:
         """Process a message received directly from the neighbour `sender`."""
@@ -203,7 +203,7 @@ class Relay:
 
     # -- push -------------------------------------------------------------------------------------
 
-    def _take(self, sender: str, item: Item) -> None:
+    def _take(self, sender: str, item: RelayItem) -> None:
         origin = item.origin
         if origin not in self.neighbours.places:
             self.dropped['STRANGER'] += 1
@@ -238,7 +238,7 @@ class Relay:
             others = (n for n in self.neighbours.deaf_to(sender) if n != origin)
             self._needs(item.topic, origin, known, others)
 
-    def _keep(self, item: Item, life: int) -> Known:
+    def _keep(self, item: RelayItem, life: int) -> Known:
         """Store an item, replacing its predecessor."""
         found = self._open(item.topic)
         self._topics.move_to_end(item.topic)
@@ -370,7 +370,7 @@ class Relay:
 
     # -- output ------------------------------------------------------------------------------------
 
-    def take_effects(self, hold: bool = False) -> Effects | None:
+    def take_effects(self, hold: bool = False) -> FusionEffects | None:
         """
         Return the messages to send now, or None.
 
@@ -393,14 +393,14 @@ class Relay:
             self._send_hello()
         if not self._out:
             return None
-        effects = Effects(tuple(self._out))
+        effects = FusionEffects(tuple(self._out))
         self._out = []
         return effects
 
     def _say_again(self) -> None:
         """Relay as many due items as fit into one message; the rest wait for the next tick."""
         room = self._config.batch_bytes_max
-        batch: list[Item] = []
+        batch: list[RelayItem] = []
         needy: set[str] = set()
         due = [
             (known.due, topic, origin, known)
@@ -426,9 +426,9 @@ class Relay:
             self._satisfied(topic, origin, known)
         if batch:
             to = () if self.for_voters is None else tuple(sorted(needy))
-            self._out.append(Send(Items(tuple(batch)), to=to))
+            self._out.append(FusionSend(Items(tuple(batch)), to=to))
 
-    def _aged(self, known: Known) -> Item:
+    def _aged(self, known: Known) -> RelayItem:
         """Return an item with the time spent here added, rounded up to whole ticks."""
         item = known.item
         assert item is not None
@@ -444,7 +444,7 @@ class Relay:
         found.vector_due = -1
         found.vector_sent = self._now
         self._vectors.discard(topic)
-        self._out.append(Send(self.vector(topic), f'vector {topic}'))
+        self._out.append(FusionSend(self.vector(topic), f'vector {topic}'))
         if not found.known:
             del self._topics[topic]
 
@@ -459,7 +459,7 @@ class Relay:
             digests=self._digests(),
             signs=() if self.for_voters else self.neighbours.signs_to_tell(self._now),
         )
-        self._out.append(Send(hello, 'hello'))
+        self._out.append(FusionSend(hello, 'hello'))
         ticks = self.hello_ticks if self._live else max(self.hello_ticks, self._config.idle_ticks)
         self._hello_due = self._now + ticks
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from swarm_consensus.protocols.fusion.messages import Item, Version
+from swarm_consensus.protocols.fusion.messages import RelayItem, Version
 from swarm_consensus.protocols.values import value
 
 NEVER = -(2**62)
@@ -63,7 +63,7 @@ class Known:
     """
 
     version: Version
-    item: Item | None
+    item: RelayItem | None
     came: int
     relayed: int = NEVER
     needy: set[str] = field(default_factory=set)

@@ -23,7 +23,7 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.fusion.effects import Effects, Send
+from swarm_consensus.protocols.fusion.effects import FusionEffects, FusionSend
 from swarm_consensus.protocols.fusion.messages import Estimate
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.protocols.values import value
@@ -139,7 +139,7 @@ class Robust:
         """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 
-    def take_effects(self) -> Effects | None:
+    def take_effects(self) -> FusionEffects | None:
         """Return the messages to send now, or None."""
         if self._now < self._round_due:
             return None
@@ -152,7 +152,7 @@ class Robust:
         message = Estimate(
             self.config.topic, self.config.incarnation, self._sequence, tuple(self.values.tolist())
         )
-        return Effects((Send(message, f'estimate {self.config.topic}'),))
+        return FusionEffects((FusionSend(message, f'estimate {self.config.topic}'),))
 
     def _step(self) -> None:
         stale = self._now - self.config.stale_ticks

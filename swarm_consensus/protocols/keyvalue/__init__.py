@@ -30,7 +30,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     key_after,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue.store import KeyValueImage, KeyValueStore, Page
+from swarm_consensus.protocols.keyvalue.store import KeyPage, KeyValueImage, KeyValueStore
 from swarm_consensus.protocols.keyvalue.watch import Event, EventKind, WatchEnd, WatchEnded, Watches
 
 __all__ = [
@@ -53,7 +53,7 @@ __all__ = [
     'KeyValueImage',
     'KeyValueStore',
     'Operation',
-    'Page',
+    'KeyPage',
     'Put',
     'Result',
     'ResultStatus',

@@ -68,7 +68,7 @@ class KeyValueImage:
 
 
 @value
-class Page:
+class KeyPage:
     """
     One page of a key range.
 
@@ -102,7 +102,7 @@ class KeyValueStore:
         """Return a key's current item, or None."""
         return self._items.get(key)
 
-    def range(self, first: str, last: str, count_max: int, value_bytes_max: int) -> Page:
+    def range(self, first: str, last: str, count_max: int, value_bytes_max: int) -> KeyPage:
         """
         Return the keys k with `first` <= k < `last`, in order.
 
@@ -130,7 +130,7 @@ class KeyValueStore:
             if chosen and value_bytes > value_bytes_max:
                 break
             chosen.append(item)
-        return Page(tuple(chosen), len(chosen) < count)
+        return KeyPage(tuple(chosen), len(chosen) < count)
 
     # -- changing ---------------------------------------------------------------------------------
 

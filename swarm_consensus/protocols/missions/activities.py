@@ -23,9 +23,9 @@ from swarm_consensus.protocols.missions.events import (
     Timeout,
 )
 from swarm_consensus.protocols.missions.operations import (
+    AttemptHeartbeat,
     EndActivity,
     EndKind,
-    Heartbeat,
     MissionResultStatus,
     StartActivity,
 )
@@ -61,7 +61,7 @@ class Activities:
         self._table = table
 
     def apply(
-        self, row: MissionRow, asked: StartActivity | EndActivity | Heartbeat, alive: Alive
+        self, row: MissionRow, asked: StartActivity | EndActivity | AttemptHeartbeat, alive: Alive
     ) -> MissionResultStatus:
         """Apply a robot's report about an attempt."""
         attempt = asked.attempt
@@ -85,7 +85,7 @@ class Activities:
             return MissionResultStatus.CONFLICT
         if (activity.robot, activity.lease) != (asked.robot, asked.lease):
             return MissionResultStatus.FENCED
-        if isinstance(asked, Heartbeat):
+        if isinstance(asked, AttemptHeartbeat):
             activity.beat = asked.details
             if activity.scheduled.heartbeat_ms:
                 self._table.timers.arm(

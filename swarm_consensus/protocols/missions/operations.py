@@ -29,7 +29,7 @@ PAUSE_FORMAT, PAUSE_MS = 13, 3000
 
 
 @value
-class Begin:
+class BeginMission:
     """
     Start a mission.
 
@@ -47,7 +47,7 @@ class Begin:
 
 
 @value
-class Claim:
+class ClaimMission:
     """
     Become the worker of a mission that has lost its worker or needs different code.
 
@@ -63,7 +63,7 @@ class Claim:
 
 
 @value
-class Append:
+class AppendCommands:
     """
     Append commands issued by the mission's code.
 
@@ -136,7 +136,7 @@ class EndActivity:
 
 
 @value
-class Heartbeat:
+class AttemptHeartbeat:
     """Heartbeat of an attempt, with progress details that the next attempt receives."""
 
     attempt: Attempt
@@ -155,7 +155,7 @@ class Signal:
 
 
 @value
-class Cancel:
+class CancelMission:
     """Request cancellation of a mission."""
 
     mission: MissionId
@@ -178,7 +178,7 @@ class Halt:
 
 
 @value
-class Forget:
+class ForgetMission:
     """Delete a finished mission."""
 
     mission: MissionId
@@ -200,29 +200,29 @@ class Pause:
 
 
 OPERATIONS: tuple[tuple[int, type], ...] = (
-    (1, Begin),
-    (2, Claim),
-    (3, Append),
+    (1, BeginMission),
+    (2, ClaimMission),
+    (3, AppendCommands),
     (4, StartActivity),
     (5, EndActivity),
-    (6, Heartbeat),
+    (6, AttemptHeartbeat),
     (7, Signal),
-    (8, Cancel),
+    (8, CancelMission),
     (9, Halt),
-    (10, Forget),
+    (10, ForgetMission),
     (11, Pause),
 )
 Operation = (
-    Begin
-    | Claim
-    | Append
+    BeginMission
+    | ClaimMission
+    | AppendCommands
     | StartActivity
     | EndActivity
-    | Heartbeat
+    | AttemptHeartbeat
     | Signal
-    | Cancel
+    | CancelMission
     | Halt
-    | Forget
+    | ForgetMission
     | Pause
 )
 AnyOperation = Annotated[Operation, Kinds(OPERATIONS)]

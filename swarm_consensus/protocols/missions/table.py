@@ -40,14 +40,14 @@ from swarm_consensus.protocols.missions.events import (
 )
 from swarm_consensus.protocols.missions.operations import (
     PAUSE_MS,
-    Append,
-    Begin,
-    Cancel,
-    Claim,
+    AppendCommands,
+    AttemptHeartbeat,
+    BeginMission,
+    CancelMission,
+    ClaimMission,
     EndActivity,
-    Forget,
+    ForgetMission,
     Halt,
-    Heartbeat,
     MissionResult,
     MissionResultStatus,
     Operation,
@@ -135,20 +135,20 @@ class Missions:
         :param alive: returns whether a lease exists.
         """
         self.time_ms = time_ms
-        if isinstance(operation, Begin):
+        if isinstance(operation, BeginMission):
             status = self._begin(operation, alive)
             row = self._rows.get(operation.mission)
         else:
-            attempt = isinstance(operation, StartActivity | EndActivity | Heartbeat)
+            attempt = isinstance(operation, StartActivity | EndActivity | AttemptHeartbeat)
             mission = operation.attempt.mission if attempt else operation.mission  # type: ignore[union-attr]
             row = self._rows.get(mission)
             if row is None:
                 return MissionResult(MissionResultStatus.NOT_FOUND, index)
-            if isinstance(operation, Forget):
+            if isinstance(operation, ForgetMission):
                 status = self._forget(row)
             elif row.status.closed:
                 status = MissionResultStatus.CLOSED
-            elif isinstance(operation, StartActivity | EndActivity | Heartbeat):
+            elif isinstance(operation, StartActivity | EndActivity | AttemptHeartbeat):
                 status = self.activities.apply(row, operation, alive)
             else:
                 status = self._change(row, operation, alive)
@@ -161,12 +161,12 @@ class Missions:
     def _change(
         self,
         row: MissionRow,
-        operation: Append | Claim | Signal | Cancel | Halt | Pause,
+        operation: AppendCommands | ClaimMission | Signal | CancelMission | Halt | Pause,
         alive: Alive,
     ) -> MissionResultStatus:
-        if isinstance(operation, Append):
+        if isinstance(operation, AppendCommands):
             return self._append(row, operation, alive)
-        if isinstance(operation, Claim):
+        if isinstance(operation, ClaimMission):
             return self._claim(row, operation, alive)
         if isinstance(operation, Halt):
             return self._halt(row, operation)
@@ -174,7 +174,7 @@ class Missions:
             for number in operation.numbers if operation.run == row.run else ():
                 self.timers.arm(row.mission, TimerKind.PAUSE, number, PAUSE_MS)
             return _DONE
-        if isinstance(operation, Cancel):
+        if isinstance(operation, CancelMission):
             if not row.cancel_asked:
                 self.ask_to_end(row, operation.reason)
             return _DONE
@@ -188,7 +188,7 @@ class Missions:
         self.record(row, signal)
         return _DONE
 
-    def _begin(self, asked: Begin, alive: Alive) -> MissionResultStatus:
+    def _begin(self, asked: BeginMission, alive: Alive) -> MissionResultStatus:
         if not asked.mission or not asked.name:
             return MissionResultStatus.INVALID
         if asked.mission in self._rows:
@@ -221,7 +221,7 @@ class Missions:
         row.epoch += 1
         self.record(row, WorkerChanged(robot, row.epoch))
 
-    def _claim(self, row: MissionRow, asked: Claim, alive: Alive) -> MissionResultStatus:
+    def _claim(self, row: MissionRow, asked: ClaimMission, alive: Alive) -> MissionResultStatus:
         if asked.epoch != row.epoch:
             return MissionResultStatus.CONFLICT
         if not asked.robot or not alive(asked.lease):
@@ -243,7 +243,7 @@ class Missions:
         self._touched[row.mission] = None
         return _DONE
 
-    def _append(self, row: MissionRow, asked: Append, alive: Alive) -> MissionResultStatus:
+    def _append(self, row: MissionRow, asked: AppendCommands, alive: Alive) -> MissionResultStatus:
         if asked.epoch != row.epoch:
             return MissionResultStatus.FENCED
         if row.status is not MissionStatus.RUNNING or asked.commands != row.commands:
@@ -265,7 +265,7 @@ class Missions:
         return _DONE
 
     @staticmethod
-    def _sound(row: MissionRow, asked: Append) -> bool:
+    def _sound(row: MissionRow, asked: AppendCommands) -> bool:
         """Return whether the commands are valid and continue the history's numbering."""
         number = row.commands
         own: set[int] = set()

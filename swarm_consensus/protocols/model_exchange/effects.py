@@ -10,7 +10,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Keep:
+class KeepChunk:
     """A verified chunk to store."""
 
     hash: bytes
@@ -18,7 +18,7 @@ class Keep:
 
 
 @value
-class Send:
+class ExchangeSend:
     """A message for one robot."""
 
     to: str
@@ -41,24 +41,24 @@ class Arrived:
 
 
 @value
-class Malformed:
+class MalformedBlob:
     """Notification that a blob is inconsistent and its fetch was aborted."""
 
     blob: Blob
 
 
 @value
-class Batch:
+class ExchangeEffects:
     """
     Effects to execute in this order: `keep`, then `send` and `serve`, then `tell`.
 
     A blob reported as arrived is complete only once everything in `keep` is stored.
     """
 
-    keep: tuple[Keep, ...] = ()
-    send: tuple[Send, ...] = ()
+    keep: tuple[KeepChunk, ...] = ()
+    send: tuple[ExchangeSend, ...] = ()
     serve: tuple[Serve, ...] = ()
-    tell: tuple[Arrived | Malformed, ...] = ()
+    tell: tuple[Arrived | MalformedBlob, ...] = ()
 
     def __bool__(self) -> bool:
         return bool(self.keep or self.send or self.serve or self.tell)

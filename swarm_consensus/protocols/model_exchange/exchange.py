@@ -33,7 +33,7 @@ class Want:
 
 
 @value
-class Forget:
+class ForgetBlob:
     """A blob that is no longer needed."""
 
     blob: Blob
@@ -68,7 +68,7 @@ class Ready:
 
 
 @value
-class Applied:
+class ContributionApplied:
     """Notification that the current version includes this robot's contribution."""
 
     version: int
@@ -81,7 +81,7 @@ class Refused:
     text: str
 
 
-Effect = Want | Forget | Make | Ready | Applied | Refused
+Effect = Want | ForgetBlob | Make | Ready | ContributionApplied | Refused
 
 
 @value
@@ -267,7 +267,7 @@ class Exchange:
             self._effects.append(Refused(f'decision {revision} on the model: {objection}'))
             return
         for blob in self._fetching:
-            self._effects.append(Forget(blob))
+            self._effects.append(ForgetBlob(blob))
         self._fetching.clear()
         self._revision = revision
         self._version = version
@@ -279,7 +279,7 @@ class Exchange:
         self._waited_ticks = 0
         for manifest in version.contributions:
             if manifest.robot == self._robot:
-                self._effects.append(Applied(manifest.version))
+                self._effects.append(ContributionApplied(manifest.version))
         for manifest in self.known:
             self._fetch(manifest.update, manifest.robot)
         self._go_on()
@@ -332,7 +332,7 @@ class Exchange:
         elif result in self._fetching:
             # A fetch of the same blob is in progress; cancel it.
             self._fetching.discard(result)
-            self._effects.append(Forget(result))
+            self._effects.append(ForgetBlob(result))
         if make.wanted is None:
             self._trying = False
             return
@@ -408,7 +408,7 @@ class Exchange:
         """Stop fetching a blob unless it is still needed."""
         if blob in self._fetching and blob not in self.blobs:
             self._fetching.discard(blob)
-            self._effects.append(Forget(blob))
+            self._effects.append(ForgetBlob(blob))
 
     def take(self) -> Sequence[Effect]:
         """Return the effects queued since the last call, in order."""

@@ -21,10 +21,10 @@ from random import Random
 from swarm_consensus.protocols.model_exchange.blobs import Blob, Part, Read
 from swarm_consensus.protocols.model_exchange.effects import (
     Arrived,
-    Batch,
-    Keep,
-    Malformed,
-    Send,
+    ExchangeEffects,
+    ExchangeSend,
+    KeepChunk,
+    MalformedBlob,
     Serve,
     TransferCounters,
 )
@@ -43,7 +43,7 @@ WINDOW_FIRST = 4.0
 PATIENCE_MAX = 64
 # After skipping this many chunks that cannot be requested, defer the rest to the next tick.
 PASSED_OVER_MAX = 256
-_NOTHING = Batch()
+_NOTHING = ExchangeEffects()
 
 
 @value
@@ -114,7 +114,7 @@ class _Peer:
     under_way: int = 0
 
 
-class Transfer:
+class BlobTransfer:
     """
     State machine for one robot's blob transfers.
 
@@ -139,9 +139,9 @@ class Transfer:
         self._serving = Serving(config.served_per_robot_max, config.served_robots_max)
         # Chunks received in this batch and not yet stored.
         self._fresh: dict[bytes, bytes] = {}
-        self._send: list[Send] = []
+        self._send: list[ExchangeSend] = []
         self._serve: list[Serve] = []
-        self._tell: list[Arrived | Malformed] = []
+        self._tell: list[Arrived | MalformedBlob] = []
 
     @property
     def idle(self) -> bool:
@@ -222,7 +222,7 @@ class Transfer:
 
     def _give_up(self, blob: Blob) -> None:
         self.counters.malformed += 1
-        self._tell.append(Malformed(blob))
+        self._tell.append(MalformedBlob(blob))
         self.forget(blob)
 
     # -- incoming messages -------------------------------------------------------------------------
@@ -247,7 +247,7 @@ class Transfer:
             elif not self._serving.add(sender, chunk):
                 self.counters.not_served += 1
         if not_held:
-            self._send.append(Send(sender, ChunksNotHeld(tuple(not_held))))
+            self._send.append(ExchangeSend(sender, ChunksNotHeld(tuple(not_held))))
 
     def _came(self, sender: str, message: Chunk) -> None:
         want = self._wants.get(message.hash)
@@ -355,7 +355,9 @@ class Transfer:
             patience = min(2**want.attempts, PATIENCE_MAX)
             want.due = self._now + patience * self._config.answer_ticks
             asked.setdefault(name, []).append(chunk)
-        self._send += [Send(name, ChunksWanted(tuple(each))) for name, each in asked.items()]
+        self._send += [
+            ExchangeSend(name, ChunksWanted(tuple(each))) for name, each in asked.items()
+        ]
 
     def _choose(self, want: _Want, others: list[str], room: dict[str, int]) -> str:
         """Return the robot to ask for a chunk, or '' if none is available now."""
@@ -375,12 +377,12 @@ class Transfer:
 
     # -- output ------------------------------------------------------------------------------------
 
-    def take(self) -> Batch:
+    def take(self) -> ExchangeEffects:
         """Return the pending batch; the chunks in `keep` are then assumed to be stored."""
         if not (self._fresh or self._send or self._serve or self._tell):
             return _NOTHING
-        batch = Batch(
-            tuple(Keep(chunk, data) for chunk, data in self._fresh.items()),
+        batch = ExchangeEffects(
+            tuple(KeepChunk(chunk, data) for chunk, data in self._fresh.items()),
             tuple(self._send),
             tuple(self._serve),
             tuple(self._tell),

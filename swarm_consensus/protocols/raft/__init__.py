@@ -11,8 +11,8 @@ from swarm_consensus.protocols.raft.effects import (
     ChangeEnd,
     ChangeResult,
     Effects,
-    Outcome,
     Persist,
+    ProposalOutcome,
     ProposalResult,
     ReadResult,
     Refusal,
@@ -53,7 +53,7 @@ from swarm_consensus.protocols.raft.messages import (
 )
 from swarm_consensus.protocols.raft.promises import Promise, is_kept
 from swarm_consensus.protocols.raft.raft import Raft
-from swarm_consensus.protocols.raft.status import Contradiction, Drop, RaftStatus, Role
+from swarm_consensus.protocols.raft.status import Drop, LogConflict, RaftStatus, Role
 
 __all__ = [
     'BULK_TYPES',
@@ -66,7 +66,7 @@ __all__ = [
     'ChangeRequest',
     'ChangeResult',
     'ConfigError',
-    'Contradiction',
+    'LogConflict',
     'Drop',
     'Effects',
     'Entry',
@@ -77,7 +77,7 @@ __all__ = [
     'InvariantError',
     'Membership',
     'Message',
-    'Outcome',
+    'ProposalOutcome',
     'Persist',
     'Promise',
     'ProposalForward',

@@ -26,7 +26,7 @@ def digest_of(data: bytes) -> bytes:
     return blake2b(data, digest_size=DIGEST_BYTES).digest()
 
 
-class Source:
+class SnapshotSource:
     """A snapshot being sent to one or more followers."""
 
     __slots__ = ('data', 'digest', 'index', 'mark')
@@ -38,7 +38,7 @@ class Source:
         self.digest = digest_of(snapshot.data)
 
 
-class Outgoing:
+class OutgoingSnapshot:
     """
     Leader-side state of a snapshot transfer to one follower.
 
@@ -62,7 +62,7 @@ class Outgoing:
         'window',
     )
 
-    def __init__(self, source: Source) -> None:
+    def __init__(self, source: SnapshotSource) -> None:
         self.source = source
         self.received = 0
         self.sent = 0
@@ -118,7 +118,7 @@ class Outgoing:
         return True
 
 
-class Incoming:
+class IncomingSnapshot:
     """
     A snapshot that a follower is receiving.
 

@@ -71,7 +71,7 @@ class Persist:
         return None
 
 
-class Outcome(Enum):
+class ProposalOutcome(Enum):
     """Outcome of a proposal."""
 
     COMMITTED = 'committed'
@@ -104,7 +104,7 @@ class ProposalResult:
     """
 
     request_id: str
-    outcome: Outcome
+    outcome: ProposalOutcome
     index: int = 0
     term: int = 0
     reason: Refusal = Refusal.NONE

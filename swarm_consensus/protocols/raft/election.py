@@ -26,7 +26,7 @@ from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.raft.messages import AppendReply, Message, VoteReply, VoteRequest
 from swarm_consensus.protocols.raft.quorum import Tally, halves, tally
-from swarm_consensus.protocols.raft.status import Contradiction, Drop, Role
+from swarm_consensus.protocols.raft.status import Drop, LogConflict, Role
 
 # Two partitions that continue from the same log pick the same term with a probability of 1 in this
 # number.
@@ -48,7 +48,7 @@ class Election(Core):
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
         self._votes: dict[str, bool] = {}
         self._apart = False
-        self._contradictions: dict[str, Contradiction] = {}
+        self._contradictions: dict[str, LogConflict] = {}
         self._shunned: set[str] = set()
         self._tell_from = 0
         super().__init__(config, restored, random)
@@ -147,7 +147,7 @@ class Election(Core):
         """
         log = self._log
         here = max(log.term(index), 0)
-        self._contradictions[leader] = Contradiction(leader, index, here, term)
+        self._contradictions[leader] = LogConflict(leader, index, here, term)
         self._shunned.add(leader)
         self._drop(Drop.BELOW_COMMIT)
         if leads > self._term or leader == self._leader:
@@ -187,7 +187,7 @@ class Election(Core):
             return False
         if self._log.contradicts(index, term):
             follower, here = message.follower, max(self._log.term(index), 0)
-            self._contradictions[follower] = Contradiction(follower, index, here, term)
+            self._contradictions[follower] = LogConflict(follower, index, here, term)
         return True
 
     # -- messages -----------------------------------------------------------------------------

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Container, Iterable
 
 from swarm_consensus.protocols.raft.config import RaftConfig
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 
 # Average number of appends to learners per tick.
 APPENDS_PER_TICK = 20
@@ -53,7 +53,7 @@ class Learners:
         return commit if now < self._eager_until.get(robot, 0) else self._batch_end
 
     def heartbeats(
-        self, followers: Iterable[Progress], commit: int, lossy: Container[str], now: int
+        self, followers: Iterable[FollowerProgress], commit: int, lossy: Container[str], now: int
     ) -> dict[tuple[int, bool], list[str]]:
         """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
         beat, election = self._config.heartbeat_ticks, self._config.election_ticks

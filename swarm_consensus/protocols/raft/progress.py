@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import deque
 from enum import Enum
 
-from swarm_consensus.protocols.raft.chunks import Outgoing, Source
+from swarm_consensus.protocols.raft.chunks import OutgoingSnapshot, SnapshotSource
 
 
 class Flow(Enum):
@@ -24,7 +24,7 @@ class Flow(Enum):
     SNAPSHOT = 'snapshot'
 
 
-class Progress:
+class FollowerProgress:
     """
     The leader's view of one follower.
 
@@ -84,7 +84,7 @@ class Progress:
         self.flow = Flow.PROBE
         self.probing = False
         self.inflight: deque[int] = deque()
-        self.outgoing: Outgoing | None = None
+        self.outgoing: OutgoingSnapshot | None = None
         self.resent = 0
         self.sent_commit = 0
         self.priority = 0
@@ -153,11 +153,11 @@ class Progress:
         self.flow = Flow.REPLICATE
         self._restart(self.match + 1)
 
-    def send_snapshot(self, source: Source) -> None:
+    def send_snapshot(self, source: SnapshotSource) -> None:
         """Send a snapshot instead of entries, resuming an earlier transfer if possible."""
         self.flow = Flow.SNAPSHOT
         if self.outgoing is None or self.outgoing.source is not source:
-            self.outgoing = Outgoing(source)
+            self.outgoing = OutgoingSnapshot(source)
         self._restart(source.index + 1)
 
     def resend(self) -> None:

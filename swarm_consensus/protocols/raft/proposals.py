@@ -20,7 +20,7 @@ from typing import Any
 
 from swarm_consensus.protocols.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX, RaftConfig
 from swarm_consensus.protocols.raft.deadlines import Deadlines
-from swarm_consensus.protocols.raft.effects import Outcome, ProposalResult, Refusal, Send
+from swarm_consensus.protocols.raft.effects import ProposalOutcome, ProposalResult, Refusal, Send
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Restored
 from swarm_consensus.protocols.raft.log import UNAVAILABLE
 from swarm_consensus.protocols.raft.messages import Message, ProposalForward, ProposalReply
@@ -29,7 +29,7 @@ from swarm_consensus.protocols.raft.status import Drop, Role
 
 _LEADER = Role.LEADER
 _COMMAND = EntryKind.COMMAND
-_COMMITTED = Outcome.COMMITTED
+_COMMITTED = ProposalOutcome.COMMITTED
 
 
 class _Proposal:
@@ -136,7 +136,7 @@ class Proposals(Reads):
             self._held.append(proposal)
 
     def _refuse(self, request_id: str, reason: Refusal) -> None:
-        self._results.append(ProposalResult(request_id, Outcome.REFUSED, reason=reason))
+        self._results.append(ProposalResult(request_id, ProposalOutcome.REFUSED, reason=reason))
 
     def _place_own(self, proposal: _Proposal) -> None:
         """Append one of the leader's own proposals."""
@@ -153,7 +153,9 @@ class Proposals(Reads):
     def _is_under_way(self, proposal: _Proposal) -> bool:
         return self._proposals.get(proposal.request_id) is proposal
 
-    def _end(self, proposal: _Proposal, outcome: Outcome, reason: Refusal = Refusal.NONE) -> None:
+    def _end(
+        self, proposal: _Proposal, outcome: ProposalOutcome, reason: Refusal = Refusal.NONE
+    ) -> None:
         """Finish a pending proposal that was already removed from its queue."""
         request_id = proposal.request_id
         del self._proposals[request_id]
@@ -184,11 +186,11 @@ class Proposals(Reads):
         for proposal in due:
             self._withdraw(proposal)
             if proposal.tries:
-                self._end(proposal, Outcome.UNKNOWN)
+                self._end(proposal, ProposalOutcome.UNKNOWN)
             elif self._transferring:
-                self._end(proposal, Outcome.REFUSED, Refusal.TRANSFERRING)
+                self._end(proposal, ProposalOutcome.REFUSED, Refusal.TRANSFERRING)
             else:
-                self._end(proposal, Outcome.REFUSED, Refusal.NO_QUORUM)
+                self._end(proposal, ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
         if due:
             self._held = list(filter(self._is_under_way, self._held))
         if self._forwarded and self._leader and not self._paused:
@@ -244,7 +246,7 @@ class Proposals(Reads):
                 # An earlier attempt may be in the log, so wait for capacity instead of refusing.
                 self._held.append(proposal)
             else:
-                self._end(proposal, Outcome.REFUSED, Refusal.OVERLOADED)
+                self._end(proposal, ProposalOutcome.REFUSED, Refusal.OVERLOADED)
 
     def _has_room(self, under_way: int, size: int) -> bool:
         """Return whether `size` more bytes fit within the uncommitted limit."""
@@ -444,4 +446,4 @@ class Proposals(Reads):
                 # An earlier attempt may be in the log, so the refusal is not definitive.
                 continue
             del self._forwarded[request_id]
-            self._end(proposal, Outcome.REFUSED, Refusal(message.reason))
+            self._end(proposal, ProposalOutcome.REFUSED, Refusal(message.reason))

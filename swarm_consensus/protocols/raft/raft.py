@@ -21,7 +21,7 @@ from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.messages import Message
 from swarm_consensus.protocols.raft.outsiders import Outsiders
 from swarm_consensus.protocols.raft.quorum import quorum_size
-from swarm_consensus.protocols.raft.status import Contradiction, Drop, RaftStatus, Role
+from swarm_consensus.protocols.raft.status import Drop, LogConflict, RaftStatus, Role
 
 _LEADER = Role.LEADER
 
@@ -338,7 +338,7 @@ class Raft(Outsiders):
         return self._lost
 
     @property
-    def contradictions(self) -> tuple[Contradiction, ...]:
+    def contradictions(self) -> tuple[LogConflict, ...]:
         """Return the contradictions between peers' logs and the local log."""
         return tuple(self._contradictions.values())
 

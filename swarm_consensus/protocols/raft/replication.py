@@ -25,7 +25,7 @@ from swarm_consensus.protocols.raft.messages import (
     HeartbeatReply,
     Message,
 )
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 from swarm_consensus.protocols.raft.quorum import Tally, halves, has_quorum, reached, tally
 from swarm_consensus.protocols.raft.status import Drop, Role
 
@@ -35,7 +35,7 @@ _LEADER = Role.LEADER
 _CONFIG = EntryKind.CONFIG
 
 # Placeholder for a voter that lost its log; it never acknowledges anything.
-_NOBODY = Progress('', 1, 0)
+_NOBODY = FollowerProgress('', 1, 0)
 
 
 class Replication(Following):
@@ -62,10 +62,10 @@ class Replication(Following):
     """
 
     def __init__(self, config: RaftConfig, restored: Restored, random: Random) -> None:
-        self._progress: dict[str, Progress] = {}
-        self._followers: tuple[Progress, ...] = ()
+        self._progress: dict[str, FollowerProgress] = {}
+        self._followers: tuple[FollowerProgress, ...] = ()
         self._follower_names: tuple[str, ...] = ()
-        self._groups: tuple[tuple[Progress | None, ...], ...] = ()
+        self._groups: tuple[tuple[FollowerProgress | None, ...], ...] = ()
         self._term_start = 0
         self._out: list[Send] = []
         self._round = 0
@@ -122,7 +122,7 @@ class Replication(Following):
         next_index = self._log.last_index + 1
         known = self._progress
         self._progress = {
-            name: known.get(name) or Progress(name, next_index, self._now) for name in names
+            name: known.get(name) or FollowerProgress(name, next_index, self._now) for name in names
         }
         self._followers = tuple(self._progress.values())
         self._follower_names = tuple(names)
@@ -130,7 +130,7 @@ class Replication(Following):
         self._learners.names = frozenset(learners).difference(self._membership.outgoing)
         self._group_voters()
 
-    def _patience(self, p: Progress) -> int:
+    def _patience(self, p: FollowerProgress) -> int:
         """Return the ticks of silence after which a follower counts as absent."""
         return self._config.election_ticks * (PATIENCE if p.robot in self._learners.names else 1)
 
@@ -145,7 +145,7 @@ class Replication(Following):
             tuple(self._counted(voter) for voter in half) for half in halves(self._membership)
         )
 
-    def _counted(self, voter: str) -> Progress | None:
+    def _counted(self, voter: str) -> FollowerProgress | None:
         if voter == self._robot:
             return None
         p = self._progress[voter]
@@ -178,7 +178,7 @@ class Replication(Following):
         heard.add(self._robot)
         return has_quorum(self._membership, heard)
 
-    def _reached(self, of_follower: Callable[[Progress], int], own: int) -> int:
+    def _reached(self, of_follower: Callable[[FollowerProgress], int], own: int) -> int:
         """Return the highest value reached by a majority of each half."""
         return min(
             reached([own if p is None else of_follower(p) for p in group]) for group in self._groups
@@ -262,7 +262,7 @@ class Replication(Following):
             if not self._delayed(p):
                 p.mark(round_)
 
-    def _delayed(self, p: Progress) -> bool:
+    def _delayed(self, p: FollowerProgress) -> bool:
         """Return whether messages for a follower are still queued locally."""
         snapshot = p.flow is Flow.SNAPSHOT
         paused = self._pieces_paused if snapshot else self._paused
@@ -277,7 +277,7 @@ class Replication(Following):
             if self._role is _LEADER:
                 self._mark(self._round + 1)
 
-    def _names(self, group: list[Progress]) -> tuple[str, ...]:
+    def _names(self, group: list[FollowerProgress]) -> tuple[str, ...]:
         if len(group) == len(self._followers):
             return self._follower_names
         return tuple([p.robot for p in group])
@@ -290,7 +290,7 @@ class Replication(Following):
         if learners.names:
             learners.release(commit, self._now)
         # Followers grouped by the first and last entry that they may receive.
-        groups: dict[tuple[int, int], list[Progress]] = {}
+        groups: dict[tuple[int, int], list[FollowerProgress]] = {}
         for p in self._followers:
             last = self._log.last_index
             if p.flow is _REPLICATE:
@@ -313,10 +313,10 @@ class Replication(Following):
                 if p.flow is _REPLICATE and end < last and len(p.inflight) < window:
                     groups.setdefault((p.next, last), []).append(p)
 
-    def _on_compacted(self, group: list[Progress]) -> None:
+    def _on_compacted(self, group: list[FollowerProgress]) -> None:
         """Handle followers that need entries that are no longer in memory."""
 
-    def _send_append(self, first: int, last: int, group: list[Progress]) -> int:
+    def _send_append(self, first: int, last: int, group: list[FollowerProgress]) -> int:
         """Send a group as much of `first`..`last` as fits in one append; return its last index."""
         log = self._log
         entries = log.slice(first, min(last, first - 1 + self._entries_max))
@@ -338,7 +338,7 @@ class Replication(Following):
 
     # -- responses ---------------------------------------------------------------------------------
 
-    def _answering(self, term: int, follower: str, index: int) -> Progress | None:
+    def _answering(self, term: int, follower: str, index: int) -> FollowerProgress | None:
         """Return the follower's progress if its response is valid; otherwise count a drop."""
         p = self._progress.get(follower)
         if p is not None and term == self._term:
@@ -378,7 +378,7 @@ class Replication(Following):
             return
         self._accept(p, index)
 
-    def _note_loss(self, p: Progress, token: str, round_: int = 0) -> bool:
+    def _note_loss(self, p: FollowerProgress, token: str, round_: int = 0) -> bool:
         """
         Record that a follower lost its log or has recovered; see `Changes`.
 
@@ -401,7 +401,7 @@ class Replication(Following):
         self._group_voters()
         return True
 
-    def _accept(self, p: Progress, index: int) -> None:
+    def _accept(self, p: FollowerProgress, index: int) -> None:
         moved = index > p.match
         p.accepted(index)
         if p.next <= self._log.last_index:
@@ -435,7 +435,7 @@ class Replication(Following):
             self._flush = self._dirty = True
         self._on_round_answered()
 
-    def _reports_gap(self, p: Progress, match: int) -> bool:
+    def _reports_gap(self, p: FollowerProgress, match: int) -> bool:
         """Return whether a learner's unsolicited response shows that appends were lost."""
         if p.robot not in self._learners.names or p.flow is not _REPLICATE:
             return False

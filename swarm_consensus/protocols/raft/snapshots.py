@@ -21,7 +21,7 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.protocols.raft.changes import is_sound
-from swarm_consensus.protocols.raft.chunks import DIGEST_BYTES, Incoming, Source
+from swarm_consensus.protocols.raft.chunks import DIGEST_BYTES, IncomingSnapshot, SnapshotSource
 from swarm_consensus.protocols.raft.config import NUMBER_MAX, TRAILING_FACTOR_SENDING, RaftConfig
 from swarm_consensus.protocols.raft.effects import Send
 from swarm_consensus.protocols.raft.entry import Entry, Restored, Snapshot, SnapshotMark
@@ -32,7 +32,7 @@ from swarm_consensus.protocols.raft.messages import (
     SnapshotChunk,
     SnapshotReply,
 )
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 from swarm_consensus.protocols.raft.replication import Replication
 from swarm_consensus.protocols.raft.status import Drop
 
@@ -56,10 +56,10 @@ class Snapshots(Replication):
         self.continues: Callable[[Sequence[Entry], bytes], bool] = lambda entries, data: True
         self._refused = b''
         self._install: Snapshot | None = None
-        self._source: Source | None = None
+        self._source: SnapshotSource | None = None
         self._pieces_due = False
         self._pieces_now = False
-        self._incoming: Incoming | None = None
+        self._incoming: IncomingSnapshot | None = None
         self._pieces_ack: SnapshotReply | None = None
         super().__init__(config, restored, random)
         if restored.snapshot is not None:
@@ -126,23 +126,23 @@ class Snapshots(Replication):
         # Keep the entries after the snapshot being sent, or its receivers would need another one.
         return max(min(first, source.index + 1), index + 1 - TRAILING_FACTOR_SENDING * trailing)
 
-    def _is_receiving(self, p: Progress) -> bool:
+    def _is_receiving(self, p: FollowerProgress) -> bool:
         return p.flow is Flow.SNAPSHOT and self._now - p.heard < self._config.election_ticks
 
     # -- sending --------------------------------------------------------------------------------
 
-    def _on_compacted(self, group: list[Progress]) -> None:
+    def _on_compacted(self, group: list[FollowerProgress]) -> None:
         self._point_at_source(group)
         self._pieces_due = True
 
-    def _point_at_source(self, group: list[Progress]) -> Source:
+    def _point_at_source(self, group: list[FollowerProgress]) -> SnapshotSource:
         """Assign followers the snapshot being sent, or the latest if that one is too old."""
         source, snapshot = self._source, self._log.snapshot
         if source is None or source.index < self._log.base_index:
             if snapshot is None:
                 raise InvariantError('what is no more in the log is under a snapshot')
             # The in-memory log no longer follows on from the older snapshot.
-            source = self._source = Source(snapshot)
+            source = self._source = SnapshotSource(snapshot)
         for p in group:
             if p.flow is not Flow.SNAPSHOT or p.outgoing is None or p.outgoing.source is not source:
                 p.send_snapshot(source)
@@ -163,7 +163,7 @@ class Snapshots(Replication):
         else:
             self._source = None
 
-    def _receivers(self) -> list[Progress]:
+    def _receivers(self) -> list[FollowerProgress]:
         """Return the followers receiving a snapshot, and clear the others' transfer state."""
         receivers = []
         for p in self._followers:
@@ -173,10 +173,10 @@ class Snapshots(Replication):
                 p.outgoing = None
         return receivers
 
-    def _send_pieces(self, source: Source, receivers: list[Progress]) -> None:
+    def _send_pieces(self, source: SnapshotSource, receivers: list[FollowerProgress]) -> None:
         """Fill each follower's window; followers at the same offset share a chunk."""
         size = self._config.snapshot_chunk_bytes
-        groups: dict[int, list[Progress]] = {}
+        groups: dict[int, list[FollowerProgress]] = {}
         while True:
             for p in receivers:
                 if p.outgoing is not None and p.outgoing.wants(size):
@@ -187,7 +187,9 @@ class Snapshots(Replication):
             receivers = groups.pop(offset)
             self._send_piece(source, offset, receivers)
 
-    def _send_piece(self, source: Source, offset: int, group: list[Progress]) -> None:
+    def _send_piece(
+        self, source: SnapshotSource, offset: int, group: list[FollowerProgress]
+    ) -> None:
         data = source.data[offset : offset + self._config.snapshot_chunk_bytes]
         mark = source.mark
         piece = SnapshotChunk(
@@ -293,7 +295,7 @@ class Snapshots(Replication):
             if not is_sound(message.membership):
                 self._drop(Drop.MALFORMED)
                 return
-            incoming = self._incoming = Incoming(message, self._config.snapshot_window)
+            incoming = self._incoming = IncomingSnapshot(message, self._config.snapshot_window)
         incoming.term = message.term
         incoming.take(message.offset, message.data)
         received = incoming.received

@@ -35,7 +35,7 @@ class Drop(Enum):
 
 
 @value
-class Contradiction:
+class LogConflict:
     """
     A conflict between a leader's log and a locally committed entry.
 
@@ -107,5 +107,5 @@ class RaftStatus:
     drops: Mapping[Drop, int]
     changing: bool = False
     lost: str = ''
-    contradictions: tuple[Contradiction, ...] = ()
+    contradictions: tuple[LogConflict, ...] = ()
     outside: str = ''

@@ -27,7 +27,7 @@ from swarm_consensus.protocols.raft.config import (
 from swarm_consensus.protocols.raft.effects import Send, TransferEnd, TransferResult
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.raft.messages import Message, TimeoutNow
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 from swarm_consensus.protocols.raft.quorum import halves
 from swarm_consensus.protocols.raft.snapshots import Snapshots
 from swarm_consensus.protocols.raft.status import Drop, Role
@@ -110,7 +110,7 @@ class Transfer(Snapshots):
         super()._take_membership()
         self._check_target()
 
-    def _note_loss(self, p: Progress, token: str, round_: int = 0) -> bool:
+    def _note_loss(self, p: FollowerProgress, token: str, round_: int = 0) -> bool:
         noted = super()._note_loss(p, token, round_)
         self._check_target()
         return noted
@@ -132,11 +132,11 @@ class Transfer(Snapshots):
         fit = self._heard_voters()
         return max(fit, key=lambda p: (p.match, p.priority)).robot if fit else ''
 
-    def _heard_voters(self) -> list[Progress]:
+    def _heard_voters(self) -> list[FollowerProgress]:
         since = self._now - self._config.election_ticks
         return [p for p in self._followers if p.heard > since and self._can_lead(p.robot)]
 
-    def _heirs(self) -> list[Progress]:
+    def _heirs(self) -> list[FollowerProgress]:
         """Return the reachable voters that have all committed entries."""
         commit = self._log.commit
         if commit < self._term_start:
@@ -179,7 +179,7 @@ class Transfer(Snapshots):
         if self._now >= self._transfer_due:
             self._end_transfer(TransferEnd.TIMEOUT)
 
-    def _accept(self, p: Progress, index: int) -> None:
+    def _accept(self, p: FollowerProgress, index: int) -> None:
         super()._accept(p, index)
         if p.robot == self._target:
             self._dirty = True

@@ -25,7 +25,7 @@ from random import Random
 
 from swarm_consensus.protocols.raft.config import RaftConfig
 from swarm_consensus.protocols.raft.entry import Membership, Restored
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 from swarm_consensus.protocols.raft.promises import Promises
 from swarm_consensus.protocols.raft.quorum import majority
 from swarm_consensus.protocols.values import value
@@ -156,7 +156,7 @@ class VoterManager(Promises):
             self._care_at = self._now + self._config.give_up_ticks
             self._begin_change(*planned)
 
-    def _health(self, p: Progress) -> Health:
+    def _health(self, p: FollowerProgress) -> Health:
         config = self._config
         silence = self._now - p.heard
         live = silence < self._patience(p) and not p.lost

@@ -1,15 +1,15 @@
 """Distributed queries over the memories of all robots."""
 
 from swarm_consensus.protocols.recall.effects import (
-    Check,
-    Claim,
+    ClaimedScore,
     Coverage,
     Fetch,
-    Findings,
+    LocalSearch,
     Recalled,
+    RecallFindings,
+    RecallSend,
     Recollection,
-    Search,
-    Send,
+    VerifyScores,
 )
 from swarm_consensus.protocols.recall.messages import (
     MESSAGE_TYPES,
@@ -30,11 +30,11 @@ from swarm_consensus.protocols.recall.team import TeamRecall
 
 __all__ = [
     'MESSAGE_TYPES',
-    'Check',
-    'Claim',
+    'VerifyScores',
+    'ClaimedScore',
     'Coverage',
     'Fetch',
-    'Findings',
+    'RecallFindings',
     'Found',
     'Grouping',
     'MemoriesWanted',
@@ -48,8 +48,8 @@ __all__ = [
     'Recalled',
     'Recollection',
     'Relation',
-    'Search',
-    'Send',
+    'LocalSearch',
+    'RecallSend',
     'Sketch',
     'TeamRecall',
     'parse_steps',

@@ -7,7 +7,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Send:
+class RecallSend:
     """A message and its recipients."""
 
     to: tuple[str, ...]
@@ -15,7 +15,7 @@ class Send:
 
 
 @value
-class Search:
+class LocalSearch:
     """
     Request to search the local memories; pass the result to `searched`.
 
@@ -38,7 +38,7 @@ class Fetch:
 
 
 @value
-class Claim:
+class ClaimedScore:
     """The score that another robot has given a text."""
 
     robot: str
@@ -48,12 +48,12 @@ class Claim:
 
 
 @value
-class Check:
+class VerifyScores:
     """Request to rescore claims; pass the robots that overstated to `checked`."""
 
     number: int
     text: str
-    claims: tuple[Claim, ...]
+    claims: tuple[ClaimedScore, ...]
 
 
 @value
@@ -72,7 +72,7 @@ class Recollection:
 
 
 @value
-class Findings:
+class RecallFindings:
     """
     Results of a question.
 
@@ -114,8 +114,8 @@ class Recalled:
     """The answer to the question identified by `key`."""
 
     key: int
-    findings: Findings
+    findings: RecallFindings
     coverage: Coverage
 
 
-Effect = Send | Search | Fetch | Check | Recalled
+Effect = RecallSend | LocalSearch | Fetch | VerifyScores | Recalled

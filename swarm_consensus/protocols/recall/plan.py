@@ -13,7 +13,7 @@ from dataclasses import replace
 import re
 from typing import TypeVar
 
-from swarm_consensus.protocols.recall.effects import Findings, Recollection
+from swarm_consensus.protocols.recall.effects import RecallFindings, Recollection
 from swarm_consensus.protocols.recall.messages import COUNT_MAX, Grouping, Query
 from swarm_consensus.protocols.recall.steps import INVERSES, Question, Step
 
@@ -35,7 +35,7 @@ class _UnknownStart(Exception):
     """No robot remembers the question's starting point."""
 
 
-class Plan:
+class QueryPlan:
     """Query plan for one question."""
 
     def __init__(self, question: Question) -> None:
@@ -53,7 +53,7 @@ class Plan:
             audience=question.robots,
         )
 
-    def run(self) -> Queries[Findings]:
+    def run(self) -> Queries[RecallFindings]:
         """Run the required queries and return the findings."""
         question, query = self._question, self._question.query
         if question.steps or query.latest:
@@ -67,10 +67,10 @@ class Plan:
             else:
                 reached = _subjects((yield from self._find(query)))
         except _UnknownStart as error:
-            return Findings(refusal=str(error))
+            return RecallFindings(refusal=str(error))
         reached = reached[: query.count]
         memories = tuple(dict.fromkeys(each for _, each in reached))
-        return Findings(memories, _names(reached), self._truncated)
+        return RecallFindings(memories, _names(reached), self._truncated)
 
     # -- one query --------------------------------------------------------------------------------
 

@@ -20,7 +20,7 @@ SCORE_MAX = 2 * SCORE
 
 
 @value
-class Choice:
+class RankedMemory:
     """
     A memory selected by the global ranking.
 
@@ -33,7 +33,7 @@ class Choice:
     robots: tuple[str, ...]
 
 
-def best(replies: Mapping[str, RecallReply], query: Query, first: str) -> list[Choice]:
+def best(replies: Mapping[str, RecallReply], query: Query, first: str) -> list[RankedMemory]:
     """
     Return the best matches across all replies.
 
@@ -58,7 +58,7 @@ def best(replies: Mapping[str, RecallReply], query: Query, first: str) -> list[C
 
 def _joined(
     group: list[tuple[str, Found]], query: Query, replies: Mapping[str, RecallReply]
-) -> Choice:
+) -> RankedMemory:
     """Return the newest of the top-scoring memories of one event or object."""
     leader, top = group[0]
     good = [
@@ -70,7 +70,7 @@ def _joined(
     ]
     newest_ns = max(each.time_ns for _, each in good)
     newest = [(robot, each) for robot, each in good if each.time_ns == newest_ns]
-    return Choice(
+    return RankedMemory(
         newest[0][1].score,
         tuple((robot, each.number) for robot, each in newest),
         tuple(sorted({robot for robot, _ in group})),

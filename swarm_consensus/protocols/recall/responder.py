@@ -11,7 +11,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from swarm_consensus.protocols.recall.effects import Effect, Fetch, Search, Send
+from swarm_consensus.protocols.recall.effects import Effect, Fetch, LocalSearch, RecallSend
 from swarm_consensus.protocols.recall.messages import (
     MemoriesWanted,
     Memory,
@@ -64,13 +64,13 @@ class Responder:
         """Start a search for a question, or resend its cached reply."""
         asker, number = self._askers[robot], question.number
         if number in asker.replies:
-            self._emit(Send((robot,), asker.replies[number].message))
+            self._emit(RecallSend((robot,), asker.replies[number].message))
         elif number not in asker.searching:
             if len(asker.searching) >= QUESTIONS_MAX:
                 self._dropped['TOO_MANY_QUESTIONS'] += 1
                 return
             asker.searching[number] = question.query.pictures
-            self._emit(Search(robot, number, question.query))
+            self._emit(LocalSearch(robot, number, question.query))
 
     def searched(self, robot: str, reply: RecallReply) -> None:
         """Send the search results to a robot."""
@@ -82,7 +82,7 @@ class Responder:
         asker.replies[reply.number] = _Reply(message, numbers, pictures)
         if len(asker.replies) > REPLIES_MAX:
             del asker.replies[next(iter(asker.replies))]
-        self._emit(Send((robot,), message))
+        self._emit(RecallSend((robot,), message))
 
     def hear_wanted(self, robot: str, wanted: MemoriesWanted) -> None:
         """Start reading the requested memories of a reply."""
@@ -107,4 +107,4 @@ class Responder:
             if which in memories:
                 memory = memories[which]
                 told = None if memory is None else replace(memory, number=0)
-                self._emit(Send((robot,), MemoryNotification(number, place, told)))
+                self._emit(RecallSend((robot,), MemoryNotification(number, place, told)))

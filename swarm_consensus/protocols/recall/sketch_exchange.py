@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 
-from swarm_consensus.protocols.recall.effects import Effect, Send
+from swarm_consensus.protocols.recall.effects import Effect, RecallSend
 from swarm_consensus.protocols.recall.messages import (
     Message,
     Sketch,
@@ -96,12 +96,12 @@ class SketchExchange:
             return
         if isinstance(message, SketchNotification):
             self._held[sender] = _Held(incarnation, message, self._now)
-            self._emit(Send((sender,), SketchAck(message.version)))
+            self._emit(RecallSend((sender,), SketchAck(message.version)))
         elif held is not None and message.version == held.notification.version:
             held.confirmed = self._now
         else:
             self._held.pop(sender, None)
-            self._emit(Send((sender,), SketchAck(0)))
+            self._emit(RecallSend((sender,), SketchAck(0)))
 
     def _hear_ack(self, sender: str, version: int) -> None:
         given = self._given.get(sender)
@@ -132,4 +132,4 @@ class SketchExchange:
             if robot in there:
                 receivers.setdefault(message, []).append(robot)
         for message, robots in receivers.items():
-            self._emit(Send(tuple(robots), message))
+            self._emit(RecallSend(tuple(robots), message))

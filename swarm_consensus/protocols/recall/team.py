@@ -14,8 +14,8 @@ from dataclasses import dataclass, field
 from swarm_consensus.protocols.recall.effects import (
     Coverage,
     Effect,
-    Findings,
     Recalled,
+    RecallFindings,
     Recollection,
 )
 from swarm_consensus.protocols.recall.messages import (
@@ -27,7 +27,7 @@ from swarm_consensus.protocols.recall.messages import (
     RecallQuestion,
     RecallReply,
 )
-from swarm_consensus.protocols.recall.plan import Plan, Queries
+from swarm_consensus.protocols.recall.plan import Queries, QueryPlan
 from swarm_consensus.protocols.recall.responder import Responder
 from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.sketch_exchange import SketchExchange
@@ -49,7 +49,7 @@ class _Open:
     """
 
     key: int
-    queries: Queries[Findings]
+    queries: Queries[RecallFindings]
     stems: Mapping[str, tuple[str, ...]]
     analyzer: Analyzer
     there: set[str]
@@ -125,7 +125,7 @@ class TeamRecall:
         :param absent: robots known to be unreachable.
         :param ticks: timeout after which the results so far are returned.
         """
-        queries, stems = Plan(question).run(), dict(question.stems)
+        queries, stems = QueryPlan(question).run(), dict(question.stems)
         asked = _Open(key, queries, stems, analyzer, {self._robot, *there}, set(absent), ticks)
         self._go_on(asked, None)
 

@@ -14,13 +14,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from swarm_consensus.protocols.recall.effects import (
-    Check,
-    Claim,
+    ClaimedScore,
     Effect,
     Fetch,
+    LocalSearch,
+    RecallSend,
     Recollection,
-    Search,
-    Send,
+    VerifyScores,
 )
 from swarm_consensus.protocols.recall.messages import (
     MemoriesWanted,
@@ -30,7 +30,7 @@ from swarm_consensus.protocols.recall.messages import (
     RecallQuestion,
     RecallReply,
 )
-from swarm_consensus.protocols.recall.ranking import Choice, best, fits, is_sound
+from swarm_consensus.protocols.recall.ranking import RankedMemory, best, fits, is_sound
 
 # Keep the backoff short, because a user is waiting for the answer.
 BACKOFF_MAX = 2
@@ -69,7 +69,7 @@ class TopK:
         self._repeat_ticks = self._repeat_at = repeat_ticks
         self._emit = emit
         self._now = self._repeats = 0
-        self._choices: list[Choice] = []
+        self._choices: list[RankedMemory] = []
         self._wanted: set[Source] = set()
         self._memories: dict[Source, Memory] = {}
         self._checked = {robot}
@@ -79,7 +79,7 @@ class TopK:
         self.rejected: set[str] = set()
         self.done = not self._waiting
         if robot in self._waiting:
-            emit(Search(robot, self._number, self._query))
+            emit(LocalSearch(robot, self._number, self._query))
         self._send_question()
 
     def result(self) -> list[Recollection]:
@@ -90,10 +90,10 @@ class TopK:
             if (source := self._told(choice)) is not None
         ]
 
-    def _told(self, choice: Choice) -> Source | None:
+    def _told(self, choice: RankedMemory) -> Source | None:
         return next((each for each in choice.sources if each in self._memories), None)
 
-    def _missing(self) -> list[Choice]:
+    def _missing(self) -> list[RankedMemory]:
         return [choice for choice in self._choices if self._told(choice) is None]
 
     # -- incoming messages -------------------------------------------------------------------------
@@ -178,7 +178,7 @@ class TopK:
     def _send_question(self) -> None:
         others = tuple(sorted(self._waiting - {self._robot}))
         if others:
-            self._emit(Send(others, RecallQuestion(self._number, self._query)))
+            self._emit(RecallSend(others, RecallQuestion(self._number, self._query)))
 
     def _choose(self) -> None:
         """Select the best results and fetch those not yet requested."""
@@ -187,7 +187,7 @@ class TopK:
         self._fetch([each for each in self._missing() if self._wanted.isdisjoint(each.sources)])
         self._finish()
 
-    def _fetch(self, choices: Iterable[Choice]) -> None:
+    def _fetch(self, choices: Iterable[RankedMemory]) -> None:
         wanted: dict[str, list[int]] = {}
         for choice in choices:
             # Rotate sources on retries: another robot with the memory may be easier to reach.
@@ -199,21 +199,21 @@ class TopK:
             if robot == self._robot:
                 self._emit(Fetch(robot, self._number, tuple(numbers), self._query.pictures))
             else:
-                self._emit(Send((robot,), MemoriesWanted(self._number, tuple(numbers))))
+                self._emit(RecallSend((robot,), MemoriesWanted(self._number, tuple(numbers))))
 
     def _finish(self) -> None:
         """Once all memories have arrived, rescore a sample and then finish."""
         if self._checking or self._missing():
             return
-        claims: list[Claim] = []
+        claims: list[ClaimedScore] = []
         taken: Counter[str] = Counter()
         for robot, number in filter(None, map(self._told, self._choices)):
             if self._query.text and robot not in self._checked and taken[robot] < CLAIMS_MAX:
                 taken[robot] += 1
                 reply, text = self.replies[robot], self._memories[robot, number].text
                 score = next(each.score for each in reply.found if each.number == number)
-                claims.append(Claim(robot, text, score, reply.by_words))
+                claims.append(ClaimedScore(robot, text, score, reply.by_words))
         self._checked.update(taken)
         self._checking, self.done = bool(claims), not claims
         if claims:
-            self._emit(Check(self._number, self._query.text, tuple(claims)))
+            self._emit(VerifyScores(self._number, self._query.text, tuple(claims)))

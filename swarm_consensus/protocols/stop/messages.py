@@ -67,7 +67,7 @@ class Motion(IntEnum):
 
 
 @value
-class Question:
+class MotionQuery:
     """Request for the motion state of all robots; the number increases with each one."""
 
     robot: str
@@ -88,7 +88,7 @@ class MotionReport:
     incarnation: int
     number: int
     motion: Motion
-    answers: Annotated[tuple[Question, ...], Bounds(length_max=STOPS_MAX)]
+    answers: Annotated[tuple[MotionQuery, ...], Bounds(length_max=STOPS_MAX)]
 
 
 @value
@@ -100,7 +100,7 @@ class StopNews:
     """
 
     stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
-    questions: Annotated[tuple[Question, ...], Bounds(length_max=STOPS_MAX)] = ()
+    questions: Annotated[tuple[MotionQuery, ...], Bounds(length_max=STOPS_MAX)] = ()
     reports: Annotated[tuple[MotionReport, ...], Bounds(length_max=STOPS_MAX)] = ()
 
 

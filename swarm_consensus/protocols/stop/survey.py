@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from swarm_consensus.protocols.stop.messages import Motion, MotionReport, Question
+from swarm_consensus.protocols.stop.messages import Motion, MotionQuery, MotionReport
 
 
 class Survey:
@@ -29,12 +29,12 @@ class Survey:
         # Send times of this robot's unexpired questions.
         self._asked: dict[int, int] = {}
         # Latest question from each peer, with its arrival time.
-        self._questions: dict[str, tuple[Question, int]] = {}
+        self._questions: dict[str, tuple[MotionQuery, int]] = {}
         self._reports: dict[str, MotionReport] = {}
         self.holds: dict[str, str] = {}
         self._reported = 0
         # Questions and reports waiting to be sent or relayed.
-        self._new_questions: dict[str, Question] = {}
+        self._new_questions: dict[str, MotionQuery] = {}
         self._new_reports: dict[str, MotionReport] = {}
         self.must_answer = False
 
@@ -58,13 +58,13 @@ class Survey:
         self._asked = {n: at for n, at in self._asked.items() if now - at <= self._valid}
         self._number += 1
         self._asked[self._number] = now
-        question = Question(self._robot, self._incarnation, self._number)
+        question = MotionQuery(self._robot, self._incarnation, self._number)
         self._new_questions[self._robot] = question
         return self._number
 
     def hear(
         self,
-        questions: Collection[Question],
+        questions: Collection[MotionQuery],
         reports: Collection[MotionReport],
         holds: Mapping[str, str],
         members: Collection[str],
@@ -98,7 +98,7 @@ class Survey:
         self.must_answer = False
         return MotionReport(self._robot, self._incarnation, self._reported, motion, tuple(answers))
 
-    def take_questions(self) -> tuple[Question, ...]:
+    def take_questions(self) -> tuple[MotionQuery, ...]:
         """Remove and return the questions to send or relay."""
         taken, self._new_questions = self._new_questions, {}
         return tuple(taken.values())

@@ -8,28 +8,28 @@ only decide what to call and evaluate the results.
 from swarm_consensus.protocols.task_execution.duty import Duty, DutySettings
 from swarm_consensus.protocols.task_execution.execution import (
     DRIVE,
-    Begin,
     CallEnd,
-    Cancel,
-    Outcome,
-    Plan,
-    Result,
-    Sight,
+    CancelCall,
+    ExecutionInput,
+    ExecutionOutcome,
+    ExecutionPlan,
+    ExecutionResult,
+    StartCall,
     TaskExecution,
 )
-from swarm_consensus.protocols.task_execution.motion import Motion
+from swarm_consensus.protocols.task_execution.motion import MotionHistory
 
 __all__ = [
     'DRIVE',
-    'Begin',
+    'StartCall',
     'CallEnd',
-    'Cancel',
+    'CancelCall',
     'Duty',
     'DutySettings',
-    'Motion',
-    'Outcome',
-    'Plan',
-    'Result',
-    'Sight',
+    'MotionHistory',
+    'ExecutionOutcome',
+    'ExecutionPlan',
+    'ExecutionResult',
+    'ExecutionInput',
     'TaskExecution',
 ]

@@ -40,7 +40,7 @@ class CallEnd(Enum):
     LOST = 'is gone, or does not know the goal any more'
 
 
-class Outcome(Enum):
+class ExecutionOutcome(Enum):
     """Outcome to report for a task."""
 
     DONE = 'done'
@@ -49,32 +49,32 @@ class Outcome(Enum):
 
 
 @value
-class Result:
+class ExecutionResult:
     """Result of a task on this robot."""
 
-    outcome: Outcome
+    outcome: ExecutionOutcome
     reason: str = ''
 
 
 @value
-class Begin:
+class StartCall:
     """Request to start a call."""
 
     call: int
 
 
 @value
-class Cancel:
+class CancelCall:
     """Request to cancel a call."""
 
     call: int
 
 
-Effect = Begin | Cancel
+Effect = StartCall | CancelCall
 
 
 @value
-class Plan:
+class ExecutionPlan:
     """
     Work steps and limits of a task.
 
@@ -97,7 +97,7 @@ class Plan:
 
 
 @value
-class Sight:
+class ExecutionInput:
     """
     Current observed state of the robot.
 
@@ -127,8 +127,8 @@ class TaskExecution:
     :ivar overdue: why the task is kept although the robot should have stopped by now, or ''.
     """
 
-    def __init__(self, plan: Plan, now_ns: int) -> None:
-        self.result: Result | None = None
+    def __init__(self, plan: ExecutionPlan, now_ns: int) -> None:
+        self.result: ExecutionResult | None = None
         self.overdue = ''
         self._plan = plan
         self._begun_ns = now_ns
@@ -140,7 +140,7 @@ class TaskExecution:
         # Start time of the work at the location; None if it has not started.
         self._work_ns: int | None = None
         # Pending result, reported once the call has ended and the robot is at rest.
-        self._coming: Result | None = None
+        self._coming: ExecutionResult | None = None
         self._coming_ns = 0
         self._cancel_ns = 0
         self._moved = False
@@ -151,14 +151,14 @@ class TaskExecution:
 
     def stop(self, now_ns: int) -> None:
         """Request a stop; `result` is set once the robot has stopped."""
-        self._come_to(Outcome.HANDED_BACK, 'told to stop', now_ns)
+        self._come_to(ExecutionOutcome.HANDED_BACK, 'told to stop', now_ns)
 
     def ended(self, call: int, end: CallEnd, reason: str = '') -> None:
         """Record the result of a call; results of earlier calls are ignored."""
         if call == self._call and self._under_way and self._end is None:
             self._end = end, reason
 
-    def step(self, now_ns: int, sight: Sight) -> list[Effect]:
+    def step(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
         """Advance as far as possible and return the calls to start or cancel."""
         if self.result is not None:
             return []
@@ -166,7 +166,7 @@ class TaskExecution:
             # A navigator drops its current goal when it receives a new one.
             self._moved, self._end = False, None
             self._under_way, self._call_ns = True, now_ns
-            return [Begin(DRIVE)]
+            return [StartCall(DRIVE)]
         if self._under_way:
             if self._end is None:
                 return self._wait(now_ns, sight)
@@ -181,7 +181,7 @@ class TaskExecution:
             self._roll_out(self._coming, now_ns, sight)
         return []
 
-    def _roll_out(self, result: Result, now_ns: int, sight: Sight) -> None:
+    def _roll_out(self, result: ExecutionResult, now_ns: int, sight: ExecutionInput) -> None:
         """Release the task once the robot has stopped moving for it; all calls have ended."""
         if self._call == _NONE or sight.resting:
             self.result = result
@@ -195,36 +195,36 @@ class TaskExecution:
     def _name(self) -> str:
         return 'the navigator' if self._call == DRIVE else self._plan.works[self._call - 1]
 
-    def _come_to(self, outcome: Outcome, reason: str, now_ns: int) -> None:
+    def _come_to(self, outcome: ExecutionOutcome, reason: str, now_ns: int) -> None:
         if self._coming is None:
-            self._coming, self._coming_ns = Result(outcome, reason), now_ns
+            self._coming, self._coming_ns = ExecutionResult(outcome, reason), now_ns
 
-    def _wait(self, now_ns: int, sight: Sight) -> list[Effect]:
+    def _wait(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
         """Wait for the active call to end; cancel it on a timeout or stop request."""
         drives = self._call == DRIVE
         if self._coming is None:
             if drives and (stuck_s := self._stuck_s(now_ns, sight)):
                 reason = f'the robot has not moved for {stuck_s:g} s on its way'
-                self._come_to(Outcome.FAILED, reason, now_ns)
+                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
             elif not drives and now_ns - self._call_ns > self._plan.work_ns:
                 reason = f'{self._name()} takes longer than {self._plan.work_ns / SECOND:g} s'
-                self._come_to(Outcome.FAILED, reason, now_ns)
+                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
             else:
                 return []
         late = now_ns - self._coming_ns > CONFIRM_NS
         if drives and sight.resting and (late or not sight.served):
             self._under_way = False
             self.result = self._coming
-            return [Cancel(self._call)]
+            return [CancelCall(self._call)]
         if late:
             state = 'the robot still moves' if _moves(now_ns, sight) else f'{self._name()} goes on'
             self.overdue = f'{state} after the request to cancel'
         if now_ns < self._cancel_ns:
             return []
         self._cancel_ns = now_ns + CANCEL_AGAIN_NS
-        return [Cancel(self._call)]
+        return [CancelCall(self._call)]
 
-    def _stuck_s(self, now_ns: int, sight: Sight) -> float:
+    def _stuck_s(self, now_ns: int, sight: ExecutionInput) -> float:
         """Return the stuck timeout that was exceeded, or 0 if the robot is not stuck."""
         limit_ns = self._plan.stuck_ns
         if sight.recovered_ns > self._call_ns and now_ns - sight.recovered_ns <= limit_ns:
@@ -237,7 +237,7 @@ class TaskExecution:
         if end is CallEnd.SUCCEEDED:
             if not drove and self._call == len(self._plan.works) and not self._plan.stay_ns:
                 # The task is done even if a stop was requested: the request came too late.
-                self.result = Result(Outcome.DONE)
+                self.result = ExecutionResult(ExecutionOutcome.DONE)
             return
         text = f'{self._name()} {end.value}' + (f': {reason}' if reason else '')
         # An unreachable location counts against the task. A navigator that is not ready, or that an
@@ -246,9 +246,11 @@ class TaskExecution:
         if end is CallEnd.ROBOT_FAULT:
             # A retry repeats the work steps that succeeded, so it must count as an attempt.
             failed = self._call > DRIVE + 1
-        self._come_to(Outcome.FAILED if failed else Outcome.HANDED_BACK, text, now_ns)
+        self._come_to(
+            ExecutionOutcome.FAILED if failed else ExecutionOutcome.HANDED_BACK, text, now_ns
+        )
 
-    def _go_on(self, now_ns: int, sight: Sight) -> list[Effect]:
+    def _go_on(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
         """Start the next step; no call is active."""
         plan = self._plan
         if self._call == _NONE:
@@ -259,25 +261,25 @@ class TaskExecution:
             since_ns = now_ns - self._begun_ns
             if sight.way_m > plan.near_m:
                 reason = f'the navigator has ended {sight.way_m:.1f} m from the place'
-                self._come_to(Outcome.FAILED, reason, now_ns)
+                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
                 return []
             if since_ns < plan.opens_ns:
                 return []
             if 0 < plan.closes_ns < since_ns:
-                self._come_to(Outcome.FAILED, 'it was too late to begin the work', now_ns)
+                self._come_to(ExecutionOutcome.FAILED, 'it was too late to begin the work', now_ns)
                 return []
             self._work_ns = now_ns
         if self._call < len(plan.works):
             return self._begin(now_ns)
         if now_ns - max(self._work_ns, self._call_ns) >= plan.stay_ns:
-            self.result = Result(Outcome.DONE)
+            self.result = ExecutionResult(ExecutionOutcome.DONE)
         return []
 
     def _begin(self, now_ns: int) -> list[Effect]:
         self._call += 1
         self._under_way, self._call_ns = True, now_ns
-        return [Begin(self._call)]
+        return [StartCall(self._call)]
 
 
-def _moves(now_ns: int, sight: Sight) -> bool:
+def _moves(now_ns: int, sight: ExecutionInput) -> bool:
     return now_ns - max(sight.moved_ns, sight.turned_ns) < ROLL_OUT_NS

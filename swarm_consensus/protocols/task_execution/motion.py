@@ -14,7 +14,7 @@ REST_SIGHTS = 3
 MOVED_M, TURNED_RAD = 0.1, 0.25
 
 
-class Motion:
+class MotionHistory:
     """
     Recent poses of a robot.
 

@@ -16,7 +16,7 @@ AGE_MAX_S = 1.5
 HISTORY = 50
 
 
-class Bodies:
+class GazeboBodies:
     """The navigator's view of Gazebo (`navigation.Bodies`), and the input of the localization."""
 
     def __init__(self) -> None:

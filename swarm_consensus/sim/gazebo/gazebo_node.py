@@ -39,7 +39,7 @@ from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.rigid import Transform, quaternion
 from swarm_consensus.sim import messages
 from swarm_consensus.sim.gazebo import robot_model, sdf
-from swarm_consensus.sim.gazebo.bodies import Bodies
+from swarm_consensus.sim.gazebo.bodies import GazeboBodies
 from swarm_consensus.sim.gazebo.bridge_config import RAW_CLOCK
 from swarm_consensus.sim.settings import ARENA_FILE, namespaces_from, read_arena
 from swarm_consensus.sim.world import Timer
@@ -61,7 +61,7 @@ class GazeboNode(WorldNode):
         self._settings = NodeParameters(self)
         self._now_s = self._reported_s = 0.0
         self._bad_reports = 0
-        self._bodies = Bodies()
+        self._bodies = GazeboBodies()
 
     def configure(self) -> None:
         """Read the world's files and create the entities."""
@@ -117,7 +117,7 @@ class GazeboNode(WorldNode):
                 f'the world was reset at {before_s:.1f} s: the robots are back at their starts, '
                 'and keep their tasks and maps'
             )
-            self._bodies = Bodies()
+            self._bodies = GazeboBodies()
             if self._navigation is not None:
                 self._navigation.replan()
         if self._is_active and self._tick.due(self._now_s):

@@ -12,7 +12,7 @@ import socket
 import subprocess
 import sys
 
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 from swarm_consensus.protocols.values import value
 from swarm_consensus.sim.gazebo import sdf
 
@@ -143,7 +143,7 @@ def find(*, bindings: bool = True) -> Gazebo:
     raise ValueError(f'{problem}: check {VARIABLE}') if named else NotInstalledError(problem)
 
 
-def network_environment(network: Network) -> dict[str, str]:
+def network_environment(network: NetworkSettings) -> dict[str, str]:
     """Return variables that isolate Gazebo's network like DDS; user values take priority."""
     domain = network.domain_id if network.domain_id >= 0 else os.environ.get('ROS_DOMAIN_ID') or 0
     variables = {'GZ_PARTITION': f'{socket.gethostname()}:swarm_{domain}'}

@@ -10,7 +10,7 @@ from xml.etree.ElementTree import Element, SubElement
 
 import yaml
 
-from swarm_consensus.composition.child_process import Command
+from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.compose import PACKAGE
 from swarm_consensus.composition.node_names import GAZEBO_BRIDGE, GAZEBO_NODE
 from swarm_consensus.composition.node_spec import NodeSpec
@@ -32,7 +32,7 @@ _OPEN_RADIO: Mapping[str, Value] = {'radio_range': 1000.0, 'radio_wall': 0.0}
 
 
 @value
-class Options:
+class GazeboOptions:
     """
     Options of a Gazebo run.
 
@@ -53,7 +53,7 @@ class Options:
 
 
 @value
-class Plan:
+class GazeboPlan:
     """
     The nodes and programs to start.
 
@@ -63,11 +63,11 @@ class Plan:
     """
 
     nodes: tuple[NodeSpec, ...]
-    programs: tuple[Command, ...]
+    programs: tuple[ProcessCommand, ...]
     notes: tuple[str, ...]
 
 
-def prepare(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> Plan:
+def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Path) -> GazeboPlan:
     """
     Write the world, models and bridge configuration, and return the launch plan.
 
@@ -105,14 +105,16 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: Options, directory: Path) -> 
     variables = ' '.join(f'{name}={content}' for name, content in network.items())
     notes.append(f'Gazebo {gazebo.version}; `gz` commands reach it with {variables}')
     renders = any(each.find('.//sensor') is not None for each in (model, world))
-    return Plan(
+    return GazeboPlan(
         (*_nodes(node, gazebo, network, options, directory), *robots),
         tuple(_programs(gazebo, network, options, directory, renders)),
         tuple(notes),
     )
 
 
-def _world(values: Mapping[str, Value], gazebo: Gazebo, options: Options) -> tuple[Element, Arena]:
+def _world(
+    values: Mapping[str, Value], gazebo: Gazebo, options: GazeboOptions
+) -> tuple[Element, Arena]:
     if not options.world:
         arena = settings.arena_from(values)
         return arena_sdf.world(arena, cast(float, values['clock_rate'])), arena
@@ -121,7 +123,9 @@ def _world(values: Mapping[str, Value], gazebo: Gazebo, options: Options) -> tup
     return root, floor_plan.arena_of(sdf.only(root, 'world'), robots, settings.starts_from(values))
 
 
-def _model(values: Mapping[str, Value], applied: Mapping[str, Value], options: Options) -> Element:
+def _model(
+    values: Mapping[str, Value], applied: Mapping[str, Value], options: GazeboOptions
+) -> Element:
     if options.model:
         return sdf.read(Path(options.model))
     if values['navigator'] and cast(float, values['scan_rate']) < 1.5 / AGE_MAX_S:
@@ -135,7 +139,7 @@ def _model(values: Mapping[str, Value], applied: Mapping[str, Value], options: O
     return model
 
 
-def _notes(given: Mapping[str, Value], world: Element, options: Options) -> Iterator[str]:
+def _notes(given: Mapping[str, Value], world: Element, options: GazeboOptions) -> Iterator[str]:
     unused = {'autostart': 'in Gazebo'}
     if options.world:
         unused |= dict.fromkeys(('seed', 'objects'), f'with the world {options.world}')
@@ -152,7 +156,7 @@ def _notes(given: Mapping[str, Value], world: Element, options: Options) -> Iter
 
 
 def _bridge_entries(
-    namespaces: list[str], renamed: Mapping[str, str], options: Options
+    namespaces: list[str], renamed: Mapping[str, str], options: GazeboOptions
 ) -> list[bridge_config.Entry]:
     path = Path(options.bridge or package_share(PACKAGE) / 'launch' / 'gazebo_bridge.yaml')
     try:
@@ -172,7 +176,11 @@ def _bridge_entries(
 
 
 def _nodes(
-    sim_node: NodeSpec, gazebo: Gazebo, network: dict[str, str], options: Options, directory: Path
+    sim_node: NodeSpec,
+    gazebo: Gazebo,
+    network: dict[str, str],
+    options: GazeboOptions,
+    directory: Path,
 ) -> Iterator[NodeSpec]:
     """Yield the two nodes that replace sim_node."""
     base = replace(sim_node, room='sim.gazebo', essential=True)
@@ -193,8 +201,8 @@ def _nodes(
 
 
 def _programs(
-    gazebo: Gazebo, network: dict[str, str], options: Options, directory: Path, renders: bool
-) -> Iterator[Command]:
+    gazebo: Gazebo, network: dict[str, str], options: GazeboOptions, directory: Path, renders: bool
+) -> Iterator[ProcessCommand]:
     """Yield separate server and GUI commands; a combined one outlives a killed parent."""
     if options.gui and not has_display():
         raise ValueError("there is no display for Gazebo's window: DISPLAY is not set")
@@ -207,7 +215,7 @@ def _programs(
         # With a display, the server can render through GLX instead.
         if not has_display():
             raise
-    server = Command(
+    server = ProcessCommand(
         'gazebo', '', gazebo.command(*arguments), environment, respawn=False, essential=True
     )
     yield server

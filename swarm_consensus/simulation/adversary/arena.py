@@ -14,15 +14,15 @@ from random import Random
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
 from swarm_consensus.protocols.agreement.coin import coin_name
 from swarm_consensus.protocols.agreement.messages import InstanceMessage, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.subset import SubsetRules
 from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.checks import (
-    Agreement,
-    Check,
+    AgreementCheck,
+    CheckedSwarm,
     Consistency,
     Custody,
-    Swarm,
+    PropertyCheck,
     Totality,
     Validity,
 )
@@ -30,12 +30,12 @@ from swarm_consensus.simulation.adversary.coin import IdealCoin, Mint
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER, CoinFollower
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER, ThrowsFollower
 from swarm_consensus.simulation.adversary.liars import LIARS, Battlefield, Liar, Sent
-from swarm_consensus.simulation.adversary.plan import Plan, draw
+from swarm_consensus.simulation.adversary.plan import AdversaryPlan, draw
 from swarm_consensus.simulation.adversary.radio import RADIO, RadioOrder
-from swarm_consensus.simulation.adversary.robot import SUBJECT, Disk, Robot, Step
+from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.scripted import Conspiracy, Scripted
 from swarm_consensus.simulation.adversary.styles import STYLES, Flight, Style
-from swarm_consensus.simulation.adversary.trace import Trace
+from swarm_consensus.simulation.adversary.trace import AgreementTrace
 from swarm_consensus.simulation.adversary.words import words
 
 VALUE_BYTES_MAX = 4096
@@ -44,7 +44,13 @@ AFTERMATH = 500
 # Interval between checks of the round count, in steps.
 LOOK_EVERY = 16
 SCRIPTS: dict[str, type[Scripted]] = {COIN_FOLLOWER: CoinFollower, THROWS_FOLLOWER: ThrowsFollower}
-PROMISES: tuple[type[Check], ...] = (Agreement, Validity, Totality, Consistency, Custody)
+PROMISES: tuple[type[PropertyCheck], ...] = (
+    AgreementCheck,
+    Validity,
+    Totality,
+    Consistency,
+    Custody,
+)
 
 
 class Failure(Enum):
@@ -61,7 +67,7 @@ FAILURES = (*Failure, Failure.AMID_SEND, Failure.AMID_SEND)
 
 
 @value
-class Report:
+class AdversaryReport:
     """
     Statistics of a run that passed all checks.
 
@@ -76,7 +82,7 @@ class Report:
     """
 
     seed: int
-    plan: Plan
+    plan: AdversaryPlan
     digest: str
     steps: int
     rounds: int
@@ -87,7 +93,7 @@ class Report:
     followed: int
 
 
-class Arena:
+class AdversaryRun:
     """
     The run of one seed.
 
@@ -96,14 +102,18 @@ class Arena:
     """
 
     def __init__(
-        self, seed: int, plan: Plan, trace: Trace, meters: Sequence[type[Check]] = ()
+        self,
+        seed: int,
+        plan: AdversaryPlan,
+        trace: AgreementTrace,
+        meters: Sequence[type[PropertyCheck]] = (),
     ) -> None:
         self._seed = seed
         self._plan = plan
         self._trace = trace
         self._random = Random(f'{seed}/arena')
         names = tuple(f'r{robot:02}' for robot in range(plan.robots))
-        thresholds = Thresholds(plan.robots, plan.faults, plan.lies)
+        thresholds = QuorumSizes(plan.robots, plan.faults, plan.lies)
         pieces = PieceRules(VALUE_BYTES_MAX, plan.piece_bytes)
         self._mint = Mint(seed, plan.faults + 1)
         self._rules = tuple(
@@ -116,7 +126,7 @@ class Arena:
             )
             for robot in range(plan.robots)
         )
-        swarm = Swarm(plan.robots, plan.faults, frozenset(plan.honest), plan.common)
+        swarm = CheckedSwarm(plan.robots, plan.faults, frozenset(plan.honest), plan.common)
         self.checks = [check(swarm) for check in (*PROMISES, *meters)]
         self._style = self._make_style(names, pieces)
         self._field = Battlefield(
@@ -151,8 +161,8 @@ class Arena:
     def _peek(self, epoch: int, proposer: int, round_: int) -> int | None:
         return self._mint.peek(coin_name(SUBJECT, epoch, proposer, round_))
 
-    def _boot(self, robot: int, boot: int) -> Robot:
-        return Robot(
+    def _boot(self, robot: int, boot: int) -> AgreementRobot:
+        return AgreementRobot(
             self._rules[robot],
             self._plan.epochs,
             self._disks[robot],
@@ -162,7 +172,7 @@ class Arena:
 
     # -- the run --------------------------------------------------------------------------------
 
-    def run(self) -> Report:
+    def run(self) -> AdversaryReport:
         """
         Run to the end.
 
@@ -190,7 +200,7 @@ class Arena:
             self._deliver(flight)
         self._look()
         style = self._style
-        return Report(
+        return AdversaryReport(
             seed=self._seed,
             plan=self._plan,
             digest=self._trace.digest,
@@ -248,7 +258,7 @@ class Arena:
         if robot in self._robots:
             self._take(robot, self._robots[robot].begin(epoch, value))
 
-    def _take(self, robot: int, step: Step) -> None:
+    def _take(self, robot: int, step: StepResult) -> None:
         """Apply the effects of a step, unless a power failure interrupts it."""
         for liar in step.accused:
             self._accused += 1
@@ -276,7 +286,7 @@ class Arena:
             return
         self._settle(robot)
 
-    def _write(self, robot: int, step: Step) -> None:
+    def _write(self, robot: int, step: StepResult) -> None:
         disk = self._disks[robot]
         for write in step.writes:
             self._quiet = 0
@@ -359,15 +369,17 @@ class Arena:
         self._begin(robot, 1)
 
 
-def run_seed(seed: int, lines_max: int = 0) -> tuple[Report | None, Exception | None, Trace]:
+def run_seed(
+    seed: int, lines_max: int = 0
+) -> tuple[AdversaryReport | None, Exception | None, AgreementTrace]:
     """
     Run a seed.
 
     :param lines_max: maximum number of trace lines to keep.
     :returns: the report or the exception, and the trace.
     """
-    trace = Trace(lines_max)
+    trace = AgreementTrace(lines_max)
     try:
-        return Arena(seed, draw(seed), trace).run(), None, trace
+        return AdversaryRun(seed, draw(seed), trace).run(), None, trace
     except Exception as error:  # noqa: BLE001 - whatever a seed breaks is its finding
         return None, error, trace

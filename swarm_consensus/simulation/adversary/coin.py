@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from hashlib import blake2b
 
-from swarm_consensus.protocols.agreement.errors import InvariantError
+from swarm_consensus.protocols.agreement.errors import AgreementInvariantError
 
 SHARE_BYTES = 16
 
@@ -70,10 +70,12 @@ class IdealCoin:
 
         Invalid shares give an arbitrary outcome, as inconsistent interpolation points would.
 
-        :raises InvariantError: there are too few shares.
+        :raises AgreementInvariantError: there are too few shares.
         """
         if len(shares) < self.threshold:
-            raise InvariantError(f'a coin of {self.threshold} shares was thrown of {len(shares)}')
+            raise AgreementInvariantError(
+                f'a coin of {self.threshold} shares was thrown of {len(shares)}'
+            )
         wrong = sorted(
             share for robot, share in shares.items() if not self.valid(name, robot, share)
         )

@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from swarm_consensus.protocols.agreement.coin import coin_name, fixed_coin
-from swarm_consensus.protocols.agreement.messages import Kind, Statement
+from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
 from swarm_consensus.protocols.agreement.voice import mask_of
 from swarm_consensus.simulation.adversary.coin import SHARE_BYTES
 from swarm_consensus.simulation.adversary.robot import SUBJECT
@@ -45,7 +45,7 @@ class CoinFollower(Scripted):
             # In the first round, late robots vote against the liar's value only after agreeing on
             # all other values.
             yield from self.others()
-            wants = self.sides(epoch, Kind.SUPPORT, round_)
+            wants = self.sides(epoch, StatementKind.SUPPORT, round_)
             if wants is None or len(set(wants.values())) == 1:
                 return
             self.rounds_followed += 1
@@ -59,7 +59,7 @@ class CoinFollower(Scripted):
             round_ += 1
 
     def _round(self, epoch: int, round_: int, wants: dict[int, int]) -> Iterator[Flight]:
-        support, aux, conf = Kind.SUPPORT, Kind.AUX, Kind.CONF
+        support, aux, conf = StatementKind.SUPPORT, StatementKind.AUX, StatementKind.CONF
         early = self._early(wants)
         late = [robot for robot in self.honest if robot not in early]
         # Deliver one vote for the other side, so that all early robots support both.
@@ -107,7 +107,7 @@ class CoinFollower(Scripted):
         Some robots then decide and others adopt the coin's outcome, so all must compute the same
         outcome even if the liars send invalid shares.
         """
-        support, aux, conf = Kind.SUPPORT, Kind.AUX, Kind.CONF
+        support, aux, conf = StatementKind.SUPPORT, StatementKind.AUX, StatementKind.CONF
         side = int(2 * sum(wants.values()) > len(wants))
         # The majority keeps its side and relays the other one, which the rest then adopts.
         for robot in sorted(self.honest, key=lambda robot: wants[robot] != side):
@@ -150,15 +150,15 @@ class CoinFollower(Scripted):
             return
         left = with_it[-1]
         for robot in with_it:
-            yield from self.vote(epoch, with_it, robot, Kind.SUPPORT, 0, side)
-        support = (Kind.SUPPORT, 0, 1 - side, mask_of((self.target,)))
+            yield from self.vote(epoch, with_it, robot, StatementKind.SUPPORT, 0, side)
+        support = (StatementKind.SUPPORT, 0, 1 - side, mask_of((self.target,)))
         word = Statement(SUBJECT, epoch, False, votes=(support,))
         yield self.forge_of(self.conspiracy.liars[0], left, word)
-        yield from self.take(epoch, against, left, (Kind.SUPPORT.name, 0, 1 - side))
+        yield from self.take(epoch, against, left, (StatementKind.SUPPORT.name, 0, 1 - side))
         for robot in against:
-            yield from self.vote(epoch, [*against, left], robot, Kind.SUPPORT, 0, 1 - side)
+            yield from self.vote(epoch, [*against, left], robot, StatementKind.SUPPORT, 0, 1 - side)
         for robot in with_it[:-1]:
-            yield from self.vote(epoch, with_it, robot, Kind.AUX, 0, side)
+            yield from self.vote(epoch, with_it, robot, StatementKind.AUX, 0, side)
 
     def _early(self, wants: dict[int, int]) -> list[int]:
         """Choose f + 1 robots from both sides."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import Kind
+from swarm_consensus.protocols.agreement.messages import StatementKind
 from swarm_consensus.simulation.adversary.scripted import Scripted
 from swarm_consensus.simulation.adversary.styles import Flight
 
@@ -26,7 +26,7 @@ class ThrowsFollower(Scripted):
     def script(self, epoch: int) -> Iterator[Flight]:
         """Continue the attack while the robots prefer different sides."""
         faults, lies = self.conspiracy.faults, bool(self.conspiracy.liars)
-        begins = Kind.SUPPORT if lies else Kind.AUX
+        begins = StatementKind.SUPPORT if lies else StatementKind.AUX
         # Only a minority votes for the value, because the very first coin shows 1.
         others = [robot for robot in self.honest if robot != self.target]
         early = self.random.sample(others, faults + 1 - (not lies))
@@ -67,7 +67,7 @@ class ThrowsFollower(Scripted):
         """Run the first half without liars: all but the witness receive the other side first."""
         with_it = [robot for robot in self.honest if wants[robot] == side]
         without = [robot for robot in self.honest if wants[robot] != side]
-        aux = Kind.AUX.name
+        aux = StatementKind.AUX.name
         witness = with_it[0]
         yield from self.take(epoch, with_it, witness, (aux, round_, side))
         for robot in self.honest:
@@ -81,7 +81,7 @@ class ThrowsFollower(Scripted):
         self, epoch: int, round_: int, wants: dict[int, int], side: int
     ) -> Iterator[Flight]:
         """Steer f + 1 robots to the witness's side and f to the other side."""
-        support, aux, faults = Kind.SUPPORT, Kind.AUX, self.conspiracy.faults
+        support, aux, faults = StatementKind.SUPPORT, StatementKind.AUX, self.conspiracy.faults
         # With f = 1, a robot that relays support for a side accepts that side first.
         order = sorted(self.honest, key=lambda robot: (wants[robot] == side, robot))
         held = {robot: side if at <= faults else 1 - side for at, robot in enumerate(order)}
@@ -109,7 +109,7 @@ class ThrowsFollower(Scripted):
     def _second(self, epoch: int, round_: int, side: int) -> Iterator[Flight]:
         """Deliver the witness's vote to some robots and let the others toss their coins."""
         lies = bool(self.conspiracy.liars)
-        support, grade = Kind.SUPPORT_GRADE, Kind.GRADE
+        support, grade = StatementKind.SUPPORT_GRADE, StatementKind.GRADE
         says = support if lies else grade
         witness = [r for r in self.honest if self.said(epoch, r, says, round_) == side]
         throwers = [r for r in self.honest if self.said(epoch, r, says, round_) == NEITHER]

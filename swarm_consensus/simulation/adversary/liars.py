@@ -18,18 +18,18 @@ from swarm_consensus.protocols.agreement.messages import (
     DIGEST_BYTES,
     ROUNDS_MAX,
     InstanceMessage,
-    Kind,
     Link,
     Piece,
     PiecesWanted,
     Share,
     Statement,
+    StatementKind,
     Vote,
 )
 from swarm_consensus.protocols.agreement.subset import SubsetRules
 from swarm_consensus.protocols.agreement.voice import mask_of
 from swarm_consensus.simulation.adversary.coin import Mint
-from swarm_consensus.simulation.adversary.robot import SUBJECT, Disk, Robot, Step
+from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized
 from swarm_consensus.simulation.adversary.words import arrived, turned
 
@@ -106,7 +106,7 @@ class Puppeteer(Liar):
 
     def __init__(self, me: int, field_: Battlefield, random: Random) -> None:
         super().__init__(me, field_, random)
-        self._puppet = Robot(
+        self._puppet = AgreementRobot(
             field_.rules[me], field_.epochs, Disk(), 0, Random(random.getrandbits(64))
         )
         self._puppet.wake()
@@ -123,7 +123,7 @@ class Puppeteer(Liar):
             return ()
         return self._spread(self._puppet.hear(sender, message))
 
-    def _spread(self, step: Step) -> list[Sent]:
+    def _spread(self, step: StepResult) -> list[Sent]:
         return [
             (receiver, said)
             for receivers, message in step.sends
@@ -204,7 +204,7 @@ class Noisy(Liar):
         """Return a random vote for a round close to the current one."""
         about = [robot for robot in range(self.robots) if self.random.random() < 0.5]
         round_ = self.random.randint(max(0, self.field.round - 2), self.field.round + 2)
-        kind = self.random.choice(list(Kind))
+        kind = self.random.choice(list(StatementKind))
         return kind, round_, self.random.choice([0, 0, 1, 1, 2, 3]), mask_of(about)
 
     def share(self, epoch: int, proposer: int) -> Share:
@@ -224,7 +224,8 @@ class Equivocating(Liar):
         super().__init__(me, field_, random)
         rules = field_.rules[me]
         self._faces = tuple(
-            Robot(rules, field_.epochs, Disk(), 0, Random(random.getrandbits(64))) for _ in range(2)
+            AgreementRobot(rules, field_.epochs, Disk(), 0, Random(random.getrandbits(64)))
+            for _ in range(2)
         )
         shuffled = random.sample(field_.honest, len(field_.honest))
         cut = random.randint(1, max(1, len(shuffled) - 1))
@@ -249,7 +250,7 @@ class Equivocating(Liar):
         order = self._faces if self.random.random() < 0.5 else self._faces[::-1]
         return self._spread([face.hear(sender, message) for face in order], order is self._faces)
 
-    def _spread(self, steps: list[Step], first_is_first: bool = True) -> list[Sent]:
+    def _spread(self, steps: list[StepResult], first_is_first: bool = True) -> list[Sent]:
         sent: list[Sent] = []
         for place, step in enumerate(steps):
             face = place if first_is_first else 1 - place

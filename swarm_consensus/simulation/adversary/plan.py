@@ -23,7 +23,7 @@ PATIENCE_LOCAL = 60
 
 
 @value
-class Plan:
+class AdversaryPlan:
     """
     The run parameters drawn from one seed.
 
@@ -70,7 +70,7 @@ class Plan:
         return tuple(robot for robot in range(self.robots) if robot not in self.liars)
 
 
-def draw(seed: int) -> Plan:
+def draw(seed: int) -> AdversaryPlan:
     """Generate the plan for a seed."""
     random = Random(f'{seed}/plan')
     lies = random.random() < LYING_SHARE
@@ -96,7 +96,7 @@ def draw(seed: int) -> Plan:
         if lies:
             liars = dict.fromkeys(sorted(random.sample(range(robots), faults)), 'silent')
         crashes, restarts = {}, 0
-    return Plan(
+    return AdversaryPlan(
         robots=robots,
         faults=faults,
         lies=lies,

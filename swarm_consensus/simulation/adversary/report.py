@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.adversary.arena import Report, run_seed
+from swarm_consensus.simulation.adversary.arena import AdversaryReport, run_seed
 
 
 def command(seed: int) -> str:
@@ -11,7 +11,7 @@ def command(seed: int) -> str:
     return f'swarm simulate --agreed --seed {seed} --trace'
 
 
-def description(report: Report) -> str:
+def description(report: AdversaryReport) -> str:
     """Return a summary of a successful run."""
     plan = report.plan
     liars = ', '.join(f'{robot} {name}' for robot, name in plan.liars.items())

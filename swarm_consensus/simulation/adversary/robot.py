@@ -61,7 +61,7 @@ class Write:
 
 
 @dataclass(slots=True)
-class Step:
+class StepResult:
     """
     The effects of one input.
 
@@ -75,7 +75,7 @@ class Step:
     accused: list[int] = field(default_factory=list)
 
 
-class Robot:
+class AgreementRobot:
     """
     An honest robot, for the duration of one boot.
 
@@ -99,16 +99,16 @@ class Robot:
 
     # -- inputs ------------------------------------------------------------------------------------
 
-    def wake(self) -> Step:
+    def wake(self) -> StepResult:
         """Restore the instances from disk at boot."""
-        step = Step()
+        step = StepResult()
         for epoch in sorted(self._disk.said):
             self._instance(epoch, step)
         return step
 
-    def begin(self, epoch: int, value: bytes) -> Step:
+    def begin(self, epoch: int, value: bytes) -> StepResult:
         """Propose a value, unless one was proposed in an earlier boot."""
-        step = Step()
+        step = StepResult()
         instance = self._instance(epoch, step)
         if not instance.proposed:
             pieces = instance.propose(value)
@@ -116,9 +116,9 @@ class Robot:
             step.sends += [(self._others, piece) for piece in pieces]
         return step
 
-    def hear(self, sender: int, message: InstanceMessage) -> Step:
+    def hear(self, sender: int, message: InstanceMessage) -> StepResult:
         """Process a received message."""
-        step = Step()
+        step = StepResult()
         if message.subject != SUBJECT or not 1 <= message.epoch <= self._epochs:
             return step
         if isinstance(message, Statement):
@@ -140,9 +140,9 @@ class Robot:
             step.sends += [((sender,), piece) for piece in found]
         return step
 
-    def tick(self) -> Step:
+    def tick(self) -> StepResult:
         """Request missing pieces, from a different holder each time."""
-        step = Step()
+        step = StepResult()
         for epoch, instance in self.instances.items():
             if instance.vector is not None:
                 continue
@@ -169,7 +169,7 @@ class Robot:
 
     # -- internals ---------------------------------------------------------------------------------
 
-    def _instance(self, epoch: int, step: Step) -> CommonSubset:
+    def _instance(self, epoch: int, step: StepResult) -> CommonSubset:
         instance = self.instances.get(epoch)
         if instance is None:
             instance = self.instances[epoch] = CommonSubset(
@@ -190,7 +190,7 @@ class Robot:
     def _own_pieces(self, instance: CommonSubset) -> Sequence[Piece]:
         return instance.own_pieces() if instance.proposed else ()
 
-    def _say(self, epoch: int, step: Step) -> None:
+    def _say(self, epoch: int, step: StepResult) -> None:
         instance = self.instances[epoch]
         if instance.voice.silent:
             return
@@ -203,7 +203,7 @@ class Robot:
         step.writes.append(Write(statement, held))
         step.sends.append((self._others, statement))
 
-    def _tell_again(self, sender: int, epoch: int, step: Step) -> None:
+    def _tell_again(self, sender: int, epoch: int, step: StepResult) -> None:
         instance = self.instances[epoch]
         step.sends.append(((sender,), instance.voice.everything(again=False)))
         if not instance.holders_of_mine() >> sender & 1:

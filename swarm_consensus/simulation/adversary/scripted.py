@@ -11,7 +11,12 @@ from collections.abc import Callable, Iterable, Iterator
 from random import Random
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.agreement.messages import InstanceMessage, Kind, Piece, Statement
+from swarm_consensus.protocols.agreement.messages import (
+    InstanceMessage,
+    Piece,
+    Statement,
+    StatementKind,
+)
 from swarm_consensus.protocols.agreement.voice import mask_of
 from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.coin import Mint
@@ -114,11 +119,11 @@ class Scripted(Style):
 
     # -- messages ----------------------------------------------------------------------------------
 
-    def said(self, epoch: int, robot: int, kind: Kind, round_: int) -> int | None:
+    def said(self, epoch: int, robot: int, kind: StatementKind, round_: int) -> int | None:
         """Return the first side that a robot voted for, or None if it has not voted."""
         return self._named.get((epoch, robot, kind.name, round_))
 
-    def sides(self, epoch: int, kind: Kind, round_: int) -> dict[int, int] | None:
+    def sides(self, epoch: int, kind: StatementKind, round_: int) -> dict[int, int] | None:
         """Return the first vote of every honest robot, or None if any is missing."""
         sides = {robot: self.said(epoch, robot, kind, round_) for robot in self.honest}
         found = {robot: side for robot, side in sides.items() if side is not None}
@@ -142,7 +147,13 @@ class Scripted(Style):
         return Flight(self._forged, liar, receiver, message)
 
     def vote(
-        self, epoch: int, senders: Iterable[int], receiver: int, kind: Kind, round_: int, side: int
+        self,
+        epoch: int,
+        senders: Iterable[int],
+        receiver: int,
+        kind: StatementKind,
+        round_: int,
+        side: int,
     ) -> Iterator[Flight]:
         """Yield the votes of all liars and the given honest robots to one robot."""
         vote = (kind, round_, side, mask_of((self.target,)))

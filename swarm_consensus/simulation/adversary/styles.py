@@ -13,7 +13,12 @@ from random import Random
 from typing import NamedTuple
 
 from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import InstanceMessage, Kind, Piece, Statement
+from swarm_consensus.protocols.agreement.messages import (
+    InstanceMessage,
+    Piece,
+    Statement,
+    StatementKind,
+)
 
 RANKS = 5
 
@@ -191,7 +196,7 @@ class HoldTheEnd(Style):
             return 0
         message = flight.message
         ends = isinstance(message, Statement) and any(
-            kind is Kind.END for kind, *_ in message.votes
+            kind is StatementKind.END for kind, *_ in message.votes
         )
         return 1 + ends + (ends and flight.receiver == self._last)
 
@@ -208,14 +213,14 @@ class AgainstTheCoin(Style):
             return 1
         rank = 1
         for kind, round_, value, mask in message.votes:
-            if kind is Kind.END:
+            if kind is StatementKind.END:
                 return 3
             coin = fixed_coin(round_)
             if coin is None:
                 bits = int.from_bytes(mask, 'little')
                 coin = self.peek(message.epoch, (bits & -bits).bit_length() - 1, round_)
             if coin is not None:
-                side = value >> 1 if kind is Kind.CONF else value
+                side = value >> 1 if kind is StatementKind.CONF else value
                 rank = max(rank, 2 if side == coin else 0)
         return rank
 

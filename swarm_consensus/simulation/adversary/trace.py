@@ -12,7 +12,7 @@ from swarm_consensus.simulation.adversary.styles import Flight
 from swarm_consensus.simulation.trace_lines import TraceLines
 
 
-class Trace(TraceLines):
+class AgreementTrace(TraceLines):
     """The trace of one run of the agreement."""
 
     def sent(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:

@@ -14,10 +14,10 @@ from typing import Annotated, Any
 from swarm_consensus.protocols.agreement.messages import (
     MESSAGE_TYPES,
     InstanceMessage,
-    Kind,
     Piece,
     PiecesWanted,
     Statement,
+    StatementKind,
     Vote,
 )
 from swarm_consensus.protocols.agreement.voice import mask_of, members
@@ -124,8 +124,8 @@ def turned(statement: Statement, proposers: Container[int]) -> Statement:
     return replace(statement, votes=tuple(votes))
 
 
-def other_side(kind: Kind, value: int) -> int:
+def other_side(kind: StatementKind, value: int) -> int:
     """Return the inverted vote; votes for neither or both sides are unchanged."""
-    if kind is Kind.CONF:
+    if kind is StatementKind.CONF:
         return 3 - value if value < 3 else value
     return 1 - value if value < 2 else value

@@ -10,9 +10,14 @@ from random import Random
 from statistics import median
 
 from swarm_consensus.event_log.book import Key
-from swarm_consensus.event_log.transfers import Outgoing
+from swarm_consensus.event_log.transfers import OutgoingBatch
 from swarm_consensus.protocols.event_log.holders import holders
-from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord, StreamSettings
+from swarm_consensus.protocols.event_log.records import (
+    Channel,
+    NewRecord,
+    RecordAppend,
+    StreamSettings,
+)
 from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.raft import Role
 from swarm_consensus.protocols.values import value
@@ -77,7 +82,7 @@ class CatchingUp(RobotLogs):
             configs,
             {STREAM: 2},
             StreamSettings(bytes_max=1 << 30),
-            cut=lambda: Outgoing(*copy_sizes(configs[0])),
+            cut=lambda: OutgoingBatch(*copy_sizes(configs[0])),
         )
 
     def hear(self, now_ns: int, robot: str, output: Output) -> None:
@@ -116,7 +121,7 @@ class CatchingUp(RobotLogs):
         for number in range(0, self._count, 50):
             # Use random data so that compression has no effect.
             records = [NewRecord(self._contents.randbytes(RECORD_BYTES), EVENTS) for _ in range(50)]
-            append = Append(tuple(records), 'p', number + 1)
+            append = RecordAppend(tuple(records), 'p', number + 1)
             self.append(WRITER, STREAM, append, 1, lambda _: None)
         self.world.start(LATE)
         self._wait('the first records', lambda: self._end(LATE))

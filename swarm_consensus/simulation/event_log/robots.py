@@ -14,9 +14,9 @@ from swarm_consensus.event_log.book import Key, StreamBook
 from swarm_consensus.event_log.copies import Copies
 from swarm_consensus.event_log.errors import StreamError
 from swarm_consensus.event_log.files import Files
-from swarm_consensus.event_log.transfers import Outgoing
+from swarm_consensus.event_log.transfers import OutgoingBatch
 from swarm_consensus.protocols.event_log.messages import Letter
-from swarm_consensus.protocols.event_log.records import Append, Appended, StreamSettings
+from swarm_consensus.protocols.event_log.records import Appended, RecordAppend, StreamSettings
 from swarm_consensus.protocols.raft import Restored
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
@@ -105,7 +105,7 @@ class RobotLogs(Observer):
         copies: Mapping[str, int],
         settings: StreamSettings,
         random: Random | None = None,
-        cut: Callable[[], Outgoing] = lambda: Outgoing(1_000, 8_000),
+        cut: Callable[[], OutgoingBatch] = lambda: OutgoingBatch(1_000, 8_000),
     ) -> None:
         self._copies = copies
         self._settings = dict.fromkeys(copies, settings)
@@ -164,7 +164,12 @@ class RobotLogs(Observer):
         return EPOCH_NS + self.world.now_ns
 
     def append(
-        self, robot: str, stream: str, append: Append, copies: int, done: Callable[[Appended], None]
+        self,
+        robot: str,
+        stream: str,
+        append: RecordAppend,
+        copies: int,
+        done: Callable[[Appended], None],
     ) -> None:
         """Append records and call `done` once `copies` robots have them, but not on failure."""
         log = self.logs.get(robot)

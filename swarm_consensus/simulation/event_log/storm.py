@@ -14,11 +14,11 @@ from swarm_consensus.event_log.book import Key
 from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.protocols.event_log.holders import holders
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
     Channel,
     NewRecord,
     Reason,
+    RecordAppend,
     StreamSettings,
 )
 from swarm_consensus.protocols.values import value
@@ -65,21 +65,21 @@ class Producer:
         self.repeat_ns = 0
         self._random = random
         self._next = 1
-        self._append: Append | None = None
+        self._append: RecordAppend | None = None
 
     def data_of(self, number: int) -> bytes:
         """Return the payload of a record number."""
         return f'{self.robot} {number} '.encode() * (1 + 97 * number % 60)
 
-    def next(self) -> Append:
+    def next(self) -> RecordAppend:
         """Return the pending append, which stays the same until it is acknowledged."""
         if self._append is None:
             numbers = range(self._next, self._next + self._random.choice((1, 1, 2, 7)))
             records = tuple([NewRecord(self.data_of(number), NOTES) for number in numbers])
-            self._append = Append(records, 'p', self._next)
+            self._append = RecordAppend(records, 'p', self._next)
         return self._append
 
-    def done(self, append: Append, result: Appended) -> None:
+    def done(self, append: RecordAppend, result: Appended) -> None:
         """Handle an acknowledgement."""
         if append is not self._append:
             return

@@ -15,7 +15,7 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.protocols.fusion.averaging import Link, Mass
+from swarm_consensus.protocols.fusion.averaging import FlowLink, Mass
 from swarm_consensus.protocols.fusion.messages import Shares
 from swarm_consensus.simulation.fusion.averages import Averages
 
@@ -81,7 +81,7 @@ class Flows:
         self._arrive = arrive[:, np.newaxis]
 
 
-def _open(links: Sequence[Link | None]) -> list[Link]:
+def _open(links: Sequence[FlowLink | None]) -> list[FlowLink]:
     found = [link for link in links if link is not None and link.open]
     if len(found) < len(links):
         raise ValueError('a link is not open at both ends')

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.fusion.messages import Hello, Item, Items, Vector
+from swarm_consensus.protocols.fusion.messages import Hello, Items, RelayItem, Vector
 from swarm_consensus.protocols.fusion.relay import FOR_EVER, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
 from swarm_consensus.runtime.wire import MESSAGES
@@ -40,7 +40,7 @@ class Relays:
     def say(self, robot: int, body: bytes) -> None:
         """Publish a new item from a robot."""
         self._sequence += 1
-        self.relays[robot].put(Item(self.names[robot], 1, self._sequence, TOPIC, body))
+        self.relays[robot].put(RelayItem(self.names[robot], 1, self._sequence, TOPIC, body))
 
     def step(self) -> None:
         """Run one round."""

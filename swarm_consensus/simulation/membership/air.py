@@ -15,7 +15,7 @@ import heapq
 from random import Random
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import Effects, MemberEvent
+from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, SwimEffects
 from swarm_consensus.protocols.gossip.swim.messages import Message
 from swarm_consensus.protocols.gossip.swim.swim import Swim
 from swarm_consensus.protocols.values import value
@@ -232,7 +232,7 @@ class Air:
             robot.planned = wake
             self.after(wake - self.now, lambda: self._wake(name, wake))
 
-    def _send(self, name: str, effects: Effects) -> None:
+    def _send(self, name: str, effects: SwimEffects) -> None:
         robot = self.robots[name]
         if not effects.send:
             return

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.protocols.gossip.swim.messages import State
+from swarm_consensus.protocols.gossip.swim.messages import MemberState
 from swarm_consensus.simulation.membership.air import Air, Robot
 
 
@@ -62,7 +62,7 @@ class Checks:
     def agree(self, air: Air) -> None:
         """Check that all running robots have the same, correct view."""
         there = {name: robot for name, robot in air.robots.items() if robot.swim is not None}
-        ends: dict[str, tuple[str, State]] = {}
+        ends: dict[str, tuple[str, MemberState]] = {}
         for name, robot in there.items():
             assert robot.swim is not None
             known = {member.robot: member for member in robot.swim.members()}
@@ -70,7 +70,7 @@ class Checks:
                 if other == name:
                     continue
                 found = known.get(other)
-                if found is None or found.state is not State.ALIVE:
+                if found is None or found.state is not MemberState.ALIVE:
                     raise Violation(f'{name} takes {other}, which is there, for {found}')
                 if found.incarnation != its.incarnation:
                     raise Violation(f'{name} has {other}, boot {its.incarnation}, as {found}')

@@ -11,7 +11,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.composition import middleware
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 
 # The loopback device of Linux does not multicast, so that Cyclone must ask every participant
 # index of the host in turn, as Fast DDS does when discovery is limited to localhost.
@@ -40,7 +40,7 @@ def loopback_variables(domain_id: int, folder: Path) -> dict[str, str]:
     :param domain_id: ROS domain of the test.
     :param folder: the test's own; state and log folders are made in it.
     """
-    network = Network(domain_id, 'localhost', (), '', 'default', 'udp')
+    network = NetworkSettings(domain_id, 'localhost', (), '', 'default', 'udp')
     return network_variables(network, folder, ROBOTS) | {
         'CYCLONEDDS_URI': CYCLONEDDS_URI,
         'XDG_STATE_HOME': str(folder / 'state'),
@@ -49,7 +49,7 @@ def loopback_variables(domain_id: int, folder: Path) -> dict[str, str]:
     }
 
 
-def network_variables(network: Network, folder: Path, robots: int = 0) -> dict[str, str]:
+def network_variables(network: NetworkSettings, folder: Path, robots: int = 0) -> dict[str, str]:
     """
     Give the variables that a swarm's nodes are started with.
 

@@ -14,7 +14,7 @@ from typing import Self, TypeVar
 
 import pytest
 
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 from swarm_testing import quorum_checks
 from swarm_testing.environment import UNWANTED, network_variables
 from swarm_testing.namespaces import Hosts, NamespacesUnavailable
@@ -35,7 +35,7 @@ def beyond_loopback(processes: ProcessGroup) -> Iterator[None]:
     before = dict(os.environ)
     for name in ('CYCLONEDDS_URI', *UNWANTED):
         os.environ.pop(name, None)
-    network = Network(-1, 'subnet', (), '', 'default', 'udp')
+    network = NetworkSettings(-1, 'subnet', (), '', 'default', 'udp')
     try:
         with tempfile.TemporaryDirectory() as folder:
             os.environ |= network_variables(network, Path(folder), ROBOTS)

@@ -11,7 +11,12 @@ from swarm_consensus.missions import Registry
 from swarm_consensus.missions.payload import pack, unpack
 from swarm_consensus.protocols.missions import MissionRow
 from swarm_consensus.protocols.missions.events import Event, MissionStatus
-from swarm_consensus.protocols.missions.operations import Begin, Cancel, EndKind, Signal
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    CancelMission,
+    EndKind,
+    Signal,
+)
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.mission_events import (
@@ -102,7 +107,9 @@ class MissionSwarm(Swarm):
 
     def begin(self, robot: str, mission: str, name: str, input: object = None) -> int:
         """Begin a mission."""
-        return self.ask(robot, Begin(mission, name, pack(input, 'the input')), f'begin {mission}')
+        return self.ask(
+            robot, BeginMission(mission, name, pack(input, 'the input')), f'begin {mission}'
+        )
 
     def signal(self, robot: str, mission: str, name: str, payload: object = None) -> int:
         """Tell a mission something."""
@@ -110,7 +117,7 @@ class MissionSwarm(Swarm):
 
     def cancel(self, robot: str, mission: str, reason: str = 'enough') -> int:
         """Ask a mission to end."""
-        return self.ask(robot, Cancel(mission, reason))
+        return self.ask(robot, CancelMission(mission, reason))
 
     def query(self, robot: str, mission: str, name: str, argument: object = None) -> str | object:
         """Ask the code of a mission something; returns the answer, or why there is none."""

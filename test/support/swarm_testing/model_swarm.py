@@ -19,10 +19,10 @@ from swarm_consensus.protocols.model_exchange.contributions import Manifest
 from swarm_consensus.protocols.model_exchange.effects import Arrived
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.model_exchange.exchange import (
-    Applied,
+    ContributionApplied,
     Exchange,
     ExchangeConfig,
-    Forget,
+    ForgetBlob,
     Make,
     Ready,
     Refused,
@@ -37,7 +37,7 @@ from swarm_consensus.protocols.model_exchange.model_work import (
     parameters_of,
 )
 from swarm_consensus.protocols.model_exchange.quantise import Encoding, ErrorFeedback
-from swarm_consensus.protocols.model_exchange.transfer import Transfer, TransferConfig
+from swarm_consensus.protocols.model_exchange.transfer import BlobTransfer, TransferConfig
 from swarm_consensus.protocols.model_exchange.version import ModelVersion
 
 ANNOUNCE_TICKS = 20
@@ -72,7 +72,7 @@ class ModelRobot:
         self.boots += 1
         blob, chunks = cut(to_bytes(self.initial))
         self.kept |= chunks
-        self.transfer = Transfer(
+        self.transfer = BlobTransfer(
             TransferConfig(serve_per_tick=16),
             Random(f'{self.seed} {self.name} {self.boots}'),
             self.kept.__contains__,
@@ -123,11 +123,11 @@ class ModelRobot:
     def _do(self, effect: object) -> None:
         if isinstance(effect, Want):
             self.transfer.want(effect.blob, [name for name in effect.sources if name != self.name])
-        elif isinstance(effect, Forget):
+        elif isinstance(effect, ForgetBlob):
             self.transfer.forget(effect.blob)
         elif isinstance(effect, Ready):
             self.vector = parameters_of(effect.result, self.architecture, self.kept.get)
-        elif isinstance(effect, Applied):
+        elif isinstance(effect, ContributionApplied):
             self.feedback.applied(effect.version)
         elif isinstance(effect, Refused):
             self.refused.append(effect.text)

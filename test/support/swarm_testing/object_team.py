@@ -9,14 +9,14 @@ import numpy as np
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.object_map.identities import Remembered
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.transport.codec import Codec
 from swarm_testing.things import SECOND, Floats
 
-PAGES: Codec[Page] = Codec({1: Page})
+PAGES: Codec[MapPage] = Codec({1: MapPage})
 ALL_AROUND = FieldOfView(np.array([0.0, 0.0, 5.0]), np.eye(3), 7.0, 7.0, 100.0)
 NOWHERE = FieldOfView(np.array([0.0, 0.0, 500.0]), np.eye(3), 7.0, 7.0, 1.0)
 
@@ -39,11 +39,11 @@ class Member:
             boot,
             remembered,
         )
-        self.told: dict[int, Page] = {}
+        self.told: dict[int, MapPage] = {}
         self.bytes = 0
         self.pose: tuple[float, ...] = ()
 
-    def objects(self) -> Objects:
+    def objects(self) -> LikelyObjects:
         found = self.map.objects()
         assert found is not None
         return found

@@ -8,12 +8,16 @@ import numpy as np
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
 from swarm_consensus.perception.landmark_filter import rotation
-from swarm_consensus.perception.landmark_frames import Memory
-from swarm_consensus.perception.landmark_localization import Localization, Located, OdometryLook
+from swarm_consensus.perception.landmark_frames import SavedLandmarks
+from swarm_consensus.perception.landmark_localization import (
+    LandmarkLocalization,
+    LocalizationResult,
+    OdometryLook,
+)
 from swarm_consensus.perception.landmark_slam import SlamSettings
 from swarm_consensus.perception.object_map.alignment import AlignmentSettings
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_testing.object_team import PAGES
 from swarm_testing.things import LABELS, SECOND, Floats
 
@@ -30,21 +34,21 @@ class Rover:
 
     def __init__(
         self, name: str, names: tuple[str, ...], pose: Floats, seed: int, boot: int = 1,
-        memory: Memory | None = None,
+        memory: SavedLandmarks | None = None,
     ) -> None:  # fmt: skip
         self.name, self.boot = name, boot
         self.random = np.random.default_rng((seed, boot))
         self.pose = pose
         self.odometry = self.random.uniform(-3.0, 3.0, 3)
         self.scale = self.random.normal(1.0, 0.03)
-        self.localization = Localization(
+        self.localization = LandmarkLocalization(
             name, SlamSettings(range_m=RANGE_M), AlignmentSettings(), memory
         )
         remembered = () if memory is None else (memory.objects, memory.frame)
         self.map = ObjectMap(MapSettings(name, names), boot, *remembered)
         self.map.place(1, None)
-        self.located: Located | None = None
-        self.told: dict[int, Page] = {}
+        self.located: LocalizationResult | None = None
+        self.told: dict[int, MapPage] = {}
 
     def go(self, things: Floats, labels: list[str], time_s: float) -> None:
         """Drive on in a circle, and look."""
@@ -110,7 +114,7 @@ class OdometryTeam:
         self.time_s = 1_000.0
         self.apart: frozenset[str] = frozenset()
 
-    def restart(self, place: int, memory: Memory | None = None) -> None:
+    def restart(self, place: int, memory: SavedLandmarks | None = None) -> None:
         """Start a robot again: its odometry begins anew."""
         old = self.robots[place]
         self.robots[place] = Rover(old.name, self.names, old.pose, place, old.boot + 1, memory)

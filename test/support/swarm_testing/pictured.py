@@ -5,11 +5,11 @@ from __future__ import annotations
 from swarm_consensus.runtime.events import StatusReport
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 from swarm_testing.virtual_swarm import Swarm
 
 
-def look(swarm: Swarm, picture: Picture | None = None) -> Snapshot:
+def look(swarm: Swarm, picture: Picture | None = None) -> SwarmView:
     """Tell a picture all that the robots have published, and return how it stands now."""
     picture = picture or Picture()
     for time_ns, robot, output in swarm.told:

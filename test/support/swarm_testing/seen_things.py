@@ -11,13 +11,13 @@ from functools import cache
 
 import numpy as np
 
-from swarm_consensus.perception.camera import Calibration, Camera
+from swarm_consensus.perception.camera import Camera, CameraCalibration
 from swarm_consensus.perception.rigid import Transform
 from swarm_consensus.perception.sighting import CameraView
 
 OPTICAL = np.array([[0.0, 0.0, 1.0], [-1.0, 0.0, 0.0], [0.0, -1.0, 0.0]])
 CAMERA = Camera(
-    Calibration(
+    CameraCalibration(
         640, 480, 'plumb_bob', (-0.05, 0.01, 0.0, 0.0, 0.0),
         (500.0, 0.0, 319.5, 0.0, 500.0, 239.5, 0.0, 0.0, 1.0),
     )

@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.motion import Motion
+from swarm_consensus.perception.motion import MotionModel
 
 Floats = NDArray[np.float64]
 
@@ -55,12 +55,12 @@ class Scene:
         *,
         sensing: Sensing | None = None,
         view: FieldOfView | None = None,
-        motion: Motion | None = None,
+        motion: MotionModel | None = None,
         size: float = 0.1,
     ) -> None:
         self.random = np.random.default_rng(seed)
         self.sensing = sensing or Sensing()
-        self.motion = motion or Motion()
+        self.motion = motion or MotionModel()
         self.view = view or FieldOfView(np.array([0.0, 0.0, 5.0]), np.eye(3), 7.0, 7.0, 100.0)
         self.size = size
         self.time_s = 10.0

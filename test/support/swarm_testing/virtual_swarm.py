@@ -44,7 +44,7 @@ from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.in_process import SLOT_NS
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.simulation.shared_reading import SharedReading
+from swarm_consensus.simulation.shared_reading import CachingCodec
 from swarm_consensus.simulation.world import World
 from swarm_consensus.transport.hashes import labels_hash
 from swarm_consensus.transport.keys import Keys
@@ -126,7 +126,7 @@ class Swarm:
             models=models,
             missions=missions,
             slot_ns=SLOT_NS if crowd else 0,
-            codec=SharedReading() if crowd else MESSAGES,
+            codec=CachingCodec() if crowd else MESSAGES,
         )
 
     def run(self, seconds: float) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from swarm_consensus.agents.calibration import UNCALIBRATED, Calibration, fit
+from swarm_consensus.agents.calibration import UNCALIBRATED, JudgeCalibration, fit
 from swarm_consensus.inference.likelihood import log_softmax
 
 # The share of each answer, for each true label: the first model prefers the first label.
@@ -93,6 +93,6 @@ def test_a_model_that_is_mostly_wrong_has_no_positive_scale() -> None:
 
 def test_a_label_without_examples_is_never_ruled_out() -> None:
     calibration = fit(np.eye(3)[[0, 1] * 20], [0, 1] * 20)
-    assert isinstance(calibration, Calibration)
+    assert isinstance(calibration, JudgeCalibration)
     likelihood = np.exp(calibration.log_likelihood(np.eye(3)))
     assert likelihood[:, 2].min() > 0.05

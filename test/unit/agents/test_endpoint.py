@@ -14,7 +14,7 @@ import pytest
 
 from swarm_consensus.agents.endpoint import Endpoint, read_key
 from swarm_consensus.agents.judge import EndpointError, Judge
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.composition.judge_endpoint import chat_url, request_fields, variable_problem
 
 KEY = 'sk-very-secret'
@@ -229,7 +229,7 @@ def judge_of(
         thread.start()
         endpoint = Endpoint(chat_url(f'http://127.0.0.1:{http.server_port}'), '', 60.0)
         try:
-            yield Judge(Question('Is it open?', ['open', 'closed']), 2, fields, endpoint.post)
+            yield Judge(LabelQuestion('Is it open?', ['open', 'closed']), 2, fields, endpoint.post)
         finally:
             http.shutdown()
             thread.join()

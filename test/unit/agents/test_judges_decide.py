@@ -10,11 +10,11 @@ import pytest
 
 from swarm_consensus.agents.judge import Judge
 from swarm_consensus.agents.learner import CalibratedJudge
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.decision.fusion import fuse
 
 LABELS = ['red', 'green', 'blue', 'none']
-QUESTION = Question('Which box is it?', LABELS)
+QUESTION = LabelQuestion('Which box is it?', LABELS)
 EXAMPLES = 60
 CASES = 2000
 

@@ -9,10 +9,10 @@ import numpy as np
 import pytest
 
 from swarm_consensus.agents.judge import EndpointError, Judge
-from swarm_consensus.agents.question import Case, Question
+from swarm_consensus.agents.question import Case, LabelQuestion
 from swarm_consensus.agents.replies import AnswerError, read_shares
 
-DOOR = Question('Is the door open?', ['open', 'ajar', 'closed'])
+DOOR = LabelQuestion('Is the door open?', ['open', 'ajar', 'closed'])
 
 
 def completion(text: str | None, top: dict[str, float] | None = None, **choice) -> bytes:
@@ -135,15 +135,15 @@ def test_a_first_token_that_is_no_choice_gives_no_evidence(body: bytes) -> None:
 
 
 def test_labels_are_never_taken_for_marks() -> None:
-    assert Question('Which zone?', ['A', 'B']).marks == '12'
-    assert Question('How many?', ['1', '2']).marks == 'AB'
+    assert LabelQuestion('Which zone?', ['A', 'B']).marks == '12'
+    assert LabelQuestion('How many?', ['1', '2']).marks == 'AB'
     with pytest.raises(ValueError, match='use words'):
-        Question('Which?', ['A', '1'])
+        LabelQuestion('Which?', ['A', '1'])
     with pytest.raises(ValueError, match='27 labels'):
-        Question('Which?', [f'label {n}' for n in range(27)])
+        LabelQuestion('Which?', [f'label {n}' for n in range(27)])
 
 
-def judge(answer, *, asks: int = 3, question: Question = DOOR, **fields) -> Judge:
+def judge(answer, *, asks: int = 3, question: LabelQuestion = DOOR, **fields) -> Judge:
     return Judge(question, asks, fields, answer)
 
 

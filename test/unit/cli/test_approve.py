@@ -7,7 +7,7 @@ import json
 import pytest
 from swarm_testing.commands import swarm
 
-from swarm_consensus.agents.approvals import NO, YES, Question, questions_in
+from swarm_consensus.agents.approvals import NO, YES, PendingApproval, questions_in
 from swarm_consensus.cli.approve import shown
 from swarm_consensus.protocols.keyvalue import Item
 
@@ -16,7 +16,7 @@ def item(value: bytes, index: int = 7) -> Item:
     return Item(f'swarm_approvals/{index}', value, 1, index, index, 3)
 
 
-def question(**arguments: object) -> Question:
+def question(**arguments: object) -> PendingApproval:
     asked = {'tool': 'propose', 'arguments': arguments, 'asker': 'laptop:42'}
     (found,) = questions_in((item(json.dumps(asked).encode()),))
     return found

@@ -19,7 +19,7 @@ from swarm_consensus.decision.types import (
 )
 from swarm_consensus.protocols.allocation import Task
 from swarm_consensus.protocols.keyvalue import Put, Transaction
-from swarm_consensus.protocols.missions.operations import Cancel
+from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft import AppendEntries, Entry, EntryKind, Heartbeat, Membership
 from swarm_consensus.protocols.raft.changes import encode_membership
 from swarm_consensus.protocols.tasks import AddTask, AddTaskWithData, CancelTask
@@ -80,7 +80,7 @@ def test_entries_of_the_log_are_shown_by_what_they_decide() -> None:
         TransactionCommand('r', 0, 0, Transaction((Put('battery', b'72'),))):
             "Transaction(operations=(Put(key='battery', value=b'72'",
         TimeCommand('r', 3, 250): "TimeCommand(request_id='r', previous_index=3, elapsed_ms=250)",
-        MissionCommand('r', 0, 0, Cancel('m', 'late')): "Cancel(mission='m', reason='late')",
+        MissionCommand('r', 0, 0, CancelMission('m', 'late')): "Cancel(mission='m', reason='late')",
         TaskCommand('r', cancel=CancelTask('t')): "CancelTask(task='t'",
         TaskWithDataCommand('r', 0, 0, AddTaskWithData(AddTask(Task('t', 0, 0)), b'7')):
             "AddTaskWithData(add=AddTask(task=Task(task='t'",

@@ -12,7 +12,7 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.decision.types import Decision, Level, Status
-from swarm_consensus.perception.object_map.pages import Page, TrackReport
+from swarm_consensus.perception.object_map.pages import MapPage, TrackReport
 from swarm_consensus.recording.replay import Divergence, ObjectPage, Replayed
 from swarm_consensus.transport.codec import Codec
 
@@ -96,7 +96,7 @@ def test_the_map_of_objects_is_the_one_that_the_robot_had() -> None:
             labels=((0, 0),),
             ids=(4,),
         )
-        page = Codec({1: Page}).encode(Page(1_000_000, ('crate',), (track,), (), ()))
+        page = Codec({1: MapPage}).encode(MapPage(1_000_000, ('crate',), (track,), (), ()))
         return ObjectPage(robot, 7, 1, page)
 
     pages = (seen('a', 1000), seen('b', 1040), ObjectPage('b', 7, 2, b'none'))

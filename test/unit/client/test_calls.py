@@ -10,7 +10,7 @@ from rclpy.task import Future
 from swarm_consensus.client import calls as client_calls
 from swarm_consensus.client.calls import ServiceCall
 from swarm_consensus.client.errors import RobotNotFoundError
-from swarm_consensus.client.open_calls import Calls
+from swarm_consensus.client.open_calls import OpenCalls
 
 
 class Timer:
@@ -32,7 +32,7 @@ class Node:
 
 
 def test_a_tick_that_was_on_its_way_when_the_client_was_closed_does_nothing() -> None:
-    calls = Calls(Node(), None)
+    calls = OpenCalls(Node(), None)
     calls._tick()
     calls.close()
     calls._tick()

@@ -16,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.client import ClientClosedError, SwarmClient
 from swarm_consensus.client.asyncio_bridge import Bridge
 from swarm_consensus.client.calls import GoalCall
-from swarm_consensus.client.open_calls import Calls
+from swarm_consensus.client.open_calls import OpenCalls
 from swarm_consensus.nodes.message_fields import fill
 
 INVALID = 'M\udce4rz.map'
@@ -50,7 +50,7 @@ def test_invalid_text_is_refused_before_anything_is_sent(probe: NodeProbe) -> No
 
 @pytest.mark.parametrize('step', ['start', 'timer', 'acceptance', 'feedback'])
 def test_an_error_in_any_step_fails_only_its_call(step: str) -> None:
-    action, calls = Mock(), Calls(Mock(), None)
+    action, calls = Mock(), OpenCalls(Mock(), None)
     action.server_is_ready.return_value = step != 'timer'
     unused = dict.fromkeys(('convert', 'otherwise', 'rejected', 'missing'), Mock())
     bad, good = (

@@ -138,7 +138,9 @@ def test_a_robot_that_was_taken_over_is_said_once_and_the_others_are_saved() -> 
         source = Consumer(Logs(), keys, AsyncioLoop(), 'orders', 'billing', ROBOTS[:2], 600.0)
         async with source:
             await take(source, 2 * COUNT)
-            await log_consumers.Place(keys, AsyncioLoop(), 'log/billing/orders/robot_1').take()
+            await log_consumers.ConsumerPosition(
+                keys, AsyncioLoop(), 'log/billing/orders/robot_1'
+            ).take()
             with pytest.raises(LockLostError):
                 await source.done()
             assert keys.store.get('log/billing/orders/robot_2').value == b'%d' % COUNT

@@ -15,7 +15,7 @@ from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
-from swarm_consensus.client.open_calls import Calls
+from swarm_consensus.client.open_calls import OpenCalls
 from swarm_consensus.nodes.executor import make_context, make_executor
 from swarm_consensus.nodes.participant import destroy_last_node
 
@@ -30,7 +30,7 @@ class Home:
     def __init__(self, kind: str) -> None:
         self.context = make_context()
         self.node = Node('home', context=self.context, enable_rosout=False)
-        self.calls = Calls(self.node, self.node.default_callback_group)
+        self.calls = OpenCalls(self.node, self.node.default_callback_group)
         self.loop = NodeLoop(self.node, self.calls)
         self.executor = EXECUTORS[kind](self.context)
 

@@ -20,7 +20,7 @@ from swarm_consensus.msg import SharedEvent as EventMessage
 from swarm_consensus.msg import SharedItem as ItemMessage
 from swarm_consensus.msg import SharedValue
 from swarm_consensus.nodes import shared_convert
-from swarm_consensus.protocols.crdt import Action, Operation
+from swarm_consensus.protocols.crdt import Action, SharedOperation
 from swarm_consensus.srv import SharedChange, SharedRead
 
 ITEMS = (
@@ -50,7 +50,9 @@ def test_each_operation_of_the_service_is_one_of_the_protocol() -> None:
         request = SharedChange.Request(
             operation=int(action), key='k', value=array('B', b'v'), amount=-1
         )
-        assert shared_convert.operation_from_request(request) == Operation(action, 'k', b'v', -1)
+        assert shared_convert.operation_from_request(request) == SharedOperation(
+            action, 'k', b'v', -1
+        )
     for kind in SharedKind:
         assert getattr(ItemMessage, kind.name) == kind
     with pytest.raises(ValueError, match='0 is no operation'):

@@ -21,7 +21,12 @@ from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.decision.types import Status
 from swarm_consensus.event_log.errors import RefusedError
 from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.protocols.event_log.records import Append, Channel, NewRecord, StreamSettings
+from swarm_consensus.protocols.event_log.records import (
+    Channel,
+    NewRecord,
+    RecordAppend,
+    StreamSettings,
+)
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 ROBOTS = ('a', 'b', 'c')
@@ -79,7 +84,7 @@ class RobotLog:
         records = [NewRecord(x.encode(), channel, y) for x, y in zip(data, key, strict=True)]
 
         def write():
-            append = Append(tuple(records), producer, number)
+            append = RecordAppend(tuple(records), producer, number)
             return swarm.streams[robot].append([append], swarm.now_s * SECOND)[0]
 
         try:

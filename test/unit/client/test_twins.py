@@ -13,14 +13,18 @@ from typing import Any, get_args, get_origin, get_type_hints
 import pytest
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-from swarm_consensus.client.features import Feature, Features
+from swarm_consensus.client.features import ClientAttribute, Features
 from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.watches import Stream
+from swarm_consensus.client.watches import WatchIterator
 
 ROOT = Path(__file__).resolve().parents[3]
 PAIRS = [
     (SwarmClient, AsyncioSwarmClient),
-    *((each._methods, each._twin) for each in vars(Features).values() if isinstance(each, Feature)),
+    *(
+        (each._methods, each._twin)
+        for each in vars(Features).values()
+        if isinstance(each, ClientAttribute)
+    ),
 ]
 
 
@@ -33,7 +37,7 @@ def with_twins() -> list[Any]:
             if name.startswith('_') or name == 'wait_until_found':
                 continue
             returned = get_type_hints(method).get('return')
-            if get_origin(returned) in (PollingFuture, Stream):
+            if get_origin(returned) in (PollingFuture, WatchIterator):
                 found.append(pytest.param(method, returned, twin, id=f'{origin.__name__}.{name}'))
     return found
 

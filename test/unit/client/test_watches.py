@@ -12,7 +12,7 @@ import pytest
 from swarm_consensus.client import watches
 from swarm_consensus.client.errors import NoAnswerError, OverrunError
 from swarm_consensus.client.values import Decision, decision_from, with_stamp
-from swarm_consensus.client.watches import DecisionFilter, Stream, Watch, as_subscription
+from swarm_consensus.client.watches import DecisionFilter, Watch, WatchIterator, as_subscription
 from swarm_consensus.decision.types import Level, Status, no_answer
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.nodes.convert import decision_to_message
@@ -77,7 +77,7 @@ def test_a_decision_survives_the_way_through_its_message() -> None:
 
 def test_a_stream_gives_what_came_in_order_and_ends_with_its_watch() -> None:
     stopped: list[int] = []
-    stream: Stream[int] = Stream(lambda: stopped.append(1), newest_only=False)
+    stream: WatchIterator[int] = WatchIterator(lambda: stopped.append(1), newest_only=False)
     for number in (1, 2):
         stream.push(number)
     assert run(stream.__anext__()) == 1
@@ -89,14 +89,14 @@ def test_a_stream_gives_what_came_in_order_and_ends_with_its_watch() -> None:
 
 
 def test_a_stream_of_status_holds_the_newest() -> None:
-    stream: Stream[int] = Stream(lambda: None, newest_only=True)
+    stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=True)
     for number in range(5):
         stream.push(number)
     assert run(stream.__anext__()) == 4
 
 
 def test_a_stream_wakes_who_waits() -> None:
-    stream: Stream[int] = Stream(lambda: None, newest_only=False)
+    stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     step = stream.__anext__()
     step.send(None)
     step.send(None)  # still waiting
@@ -106,7 +106,7 @@ def test_a_stream_wakes_who_waits() -> None:
 
 def test_too_slow_is_said_after_what_is_held(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watches, 'BACKLOG_MAX', 2)
-    stream: Stream[int] = Stream(lambda: None, newest_only=False)
+    stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     for number in range(3):
         stream.push(number)
     assert [run(stream.__anext__()) for _ in range(2)] == [0, 1]
@@ -144,7 +144,7 @@ def test_a_callback_keeps_its_kind_and_gets_what_is_wanted() -> None:
 
 def test_a_value_that_comes_as_one_begins_to_wait_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     """In a MultiThreadedExecutor another thread may hand it in just then."""
-    stream: Stream[int] = Stream(lambda: None, newest_only=False)
+    stream: WatchIterator[int] = WatchIterator(lambda: None, newest_only=False)
     make = watches.PollingFuture
 
     def late(*arguments: Any) -> Any:

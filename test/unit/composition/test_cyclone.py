@@ -9,13 +9,13 @@ from xml.etree import ElementTree
 import pytest
 
 from swarm_consensus.composition import cyclone, middleware
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 
 DELAYS = ('InitialLocatorPruneDelay', 'DiscoveredLocatorPruneDelay')
 NETWORKS = (
-    Network(-1, 'localhost', (), '', 'rmw_cyclonedds_cpp', 'default'),
-    Network(-1, 'localhost', ('10.0.0.2',), '', 'rmw_cyclonedds_cpp', 'default'),
-    Network(-1, 'subnet', ('10.0.0.2',), 'lo', 'rmw_cyclonedds_cpp', 'default'),
+    NetworkSettings(-1, 'localhost', (), '', 'rmw_cyclonedds_cpp', 'default'),
+    NetworkSettings(-1, 'localhost', ('10.0.0.2',), '', 'rmw_cyclonedds_cpp', 'default'),
+    NetworkSettings(-1, 'subnet', ('10.0.0.2',), 'lo', 'rmw_cyclonedds_cpp', 'default'),
 )
 
 
@@ -44,7 +44,7 @@ def test_peers_are_never_forgotten_where_cyclone_would(
     monkeypatch: pytest.MonkeyPatch,
     libraries: tuple[str, ...],
     lasting: bool,
-    network: Network,
+    network: NetworkSettings,
     robots: int,
 ) -> None:
     monkeypatch.delenv('CYCLONEDDS_URI', raising=False)

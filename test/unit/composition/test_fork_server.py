@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from swarm_consensus.composition.child_process import ChildProcess, Command
+from swarm_consensus.composition.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.composition.fork_server import ForkServer, server_for
 from swarm_consensus.composition.forked import PRELOADED
 
@@ -78,7 +78,7 @@ def test_a_forked_program_is_a_process_as_any_other(
 
 
 def test_without_its_server_a_program_is_started_as_any_other(program: str) -> None:
-    command = Command('a/told', 'a', (sys.executable, '-m', program, 'a'))
+    command = ProcessCommand('a/told', 'a', (sys.executable, '-m', program, 'a'))
     with ForkServer() as server:
         os.kill(server.pid, signal.SIGKILL)
         process = ChildProcess(command, server)

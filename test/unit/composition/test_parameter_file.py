@@ -18,7 +18,7 @@ from swarm_consensus.composition.parameter_file import (
     prepare,
     tool_environment,
 )
-from swarm_consensus.composition.swarm import Network
+from swarm_consensus.composition.swarm import NetworkSettings
 from swarm_consensus.composition.swarm_file import parse_swarm
 
 TEXT = st.text(st.characters(exclude_categories=('Cs',)))
@@ -78,7 +78,7 @@ def test_prepared_node_names_its_files(tmp_path: Path) -> None:
 
 
 def test_a_tool_meets_the_robots(tmp_path: Path) -> None:
-    network = Network(7, 'localhost', (), '', 'rmw_fastrtps_cpp', 'udp')
+    network = NetworkSettings(7, 'localhost', (), '', 'rmw_fastrtps_cpp', 'udp')
     environment = tool_environment(network, tmp_path)
     assert environment['ROS_DOMAIN_ID'] == '7'
     assert environment['RMW_IMPLEMENTATION'] == 'rmw_fastrtps_cpp'

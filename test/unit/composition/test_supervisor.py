@@ -14,8 +14,14 @@ import time
 import pytest
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.composition.child_process import Command
-from swarm_consensus.composition.supervision import Event, EventKind, Patience, Phase, Respawn
+from swarm_consensus.composition.child_process import ProcessCommand
+from swarm_consensus.composition.supervision import (
+    Patience,
+    Phase,
+    ProcessEvent,
+    ProcessEventKind,
+    Respawn,
+)
 from swarm_consensus.composition.supervisor import Supervisor
 
 QUICK = Respawn(delay_min=0.01, delay_max=0.08)
@@ -62,9 +68,9 @@ while True: time.sleep(60)
 """
 
 
-def command(code: str, robot: str = 'a', name: str = 'node') -> Command:
+def command(code: str, robot: str = 'a', name: str = 'node') -> ProcessCommand:
     # -S -E: none of the start-up work of an environment, which is no part of these tests.
-    return Command(f'{robot}/{name}', robot, (sys.executable, '-SEu', '-c', code))
+    return ProcessCommand(f'{robot}/{name}', robot, (sys.executable, '-SEu', '-c', code))
 
 
 def alive(pid: int) -> bool:
@@ -90,12 +96,12 @@ class Watch:
 
     def __init__(self) -> None:
         self.lines: list[tuple[str, str]] = []
-        self.events: list[Event] = []
+        self.events: list[ProcessEvent] = []
         self.opened: list[Supervisor] = []
 
     def __call__(
         self,
-        *commands: Command,
+        *commands: ProcessCommand,
         respawn: Respawn | None = None,
         patience: Patience = Patience(WAIT_S, WAIT_S, WAIT_S),  # noqa: B008
     ) -> Supervisor:
@@ -109,7 +115,7 @@ class Watch:
         self.opened.append(supervisor)
         return supervisor
 
-    def said(self, kind: EventKind) -> list[str]:
+    def said(self, kind: ProcessEventKind) -> list[str]:
         return [event.text for event in self.events if event.kind is kind]
 
     def has_line(self, label: str, line: str) -> bool:
@@ -154,7 +160,7 @@ def test_sigint_ends_processes_also_where_it_is_ignored_here(watch: Watch) -> No
 
 def test_a_signal_waits_for_a_program_that_still_imports(watch: Watch) -> None:
     arguments = (sys.executable, '-SEu', '-c', SLOW)
-    supervisor = watch(Command('a/node', 'a', arguments, signals_wait=True))
+    supervisor = watch(ProcessCommand('a/node', 'a', arguments, signals_wait=True))
     supervisor.start()
     assert watch.has_line('a/node', 'imports')
     supervisor.stop()
@@ -183,7 +189,7 @@ def test_killed_on_demand_stays_down_also_where_the_dead_are_restarted(watch: Wa
     supervisor.start()
     supervisor.kill()
     assert supervisor.states()['a/node'].phase is Phase.DOWN
-    assert watch.said(EventKind.RESTARTING) == []
+    assert watch.said(ProcessEventKind.RESTARTING) == []
 
 
 def test_what_dies_is_restarted_after_growing_delays(watch: Watch) -> None:
@@ -193,7 +199,7 @@ def test_what_dies_is_restarted_after_growing_delays(watch: Watch) -> None:
     delays = [
         f'died (exit code 3); restart in {delay} s' for delay in (0.01, 0.02, 0.04, 0.08, 0.08)
     ]
-    assert watch.said(EventKind.RESTARTING)[:5] == delays
+    assert watch.said(ProcessEventKind.RESTARTING)[:5] == delays
 
 
 def test_killed_from_outside_is_restarted(watch: Watch) -> None:
@@ -202,7 +208,7 @@ def test_killed_from_outside_is_restarted(watch: Watch) -> None:
     first = supervisor.states()['a/node'].pid
     os.kill(first, signal.SIGKILL)
     assert until(lambda: supervisor.states()['a/node'].starts == 2)
-    assert watch.said(EventKind.RESTARTING) == ['died (SIGKILL); restart in 0.01 s']
+    assert watch.said(ProcessEventKind.RESTARTING) == ['died (SIGKILL); restart in 0.01 s']
     assert supervisor.states()['a/node'].pid not in (0, first)
 
 
@@ -216,7 +222,7 @@ def test_healthy_run_forgets_earlier_deaths(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'), respawn=rule)
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].starts >= 4)
-    assert set(watch.said(EventKind.RESTARTING)) == {'died (exit code 3); restart in 0.01 s'}
+    assert set(watch.said(ProcessEventKind.RESTARTING)) == {'died (exit code 3); restart in 0.01 s'}
 
 
 def test_wrong_configuration_is_not_restarted_and_its_reason_is_said(watch: Watch) -> None:
@@ -228,17 +234,17 @@ def test_wrong_configuration_is_not_restarted_and_its_reason_is_said(watch: Watc
     supervisor = watch(command(code), respawn=QUICK)
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.FAILED)
-    assert watch.said(EventKind.FAILED) == [
+    assert watch.said(ProcessEventKind.FAILED) == [
         'not restarted, it must be set right: cannot start: model m.onnx is missing; give its path'
     ]
     assert supervisor.states()['a/node'].starts == 1
 
 
 def test_program_that_is_not_there(watch: Watch) -> None:
-    supervisor = watch(Command('a/node', 'a', ('/no/such/program',)), respawn=QUICK)
+    supervisor = watch(ProcessCommand('a/node', 'a', ('/no/such/program',)), respawn=QUICK)
     supervisor.start()
     assert supervisor.states()['a/node'].phase is Phase.FAILED
-    (text,) = watch.said(EventKind.FAILED)
+    (text,) = watch.said(ProcessEventKind.FAILED)
     assert text.startswith('cannot be started: ')
     assert '/no/such/program' in text
 
@@ -247,7 +253,7 @@ def test_end_without_error_is_not_restarted(watch: Watch) -> None:
     supervisor = watch(command('print("done")'), respawn=QUICK)
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
-    assert watch.said(EventKind.ENDED) == ['ended by itself; not restarted']
+    assert watch.said(ProcessEventKind.ENDED) == ['ended by itself; not restarted']
     assert ('a/node', 'done') in watch.lines
 
 
@@ -255,7 +261,7 @@ def test_death_without_respawn_is_said(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'))
     supervisor.start()
     assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
-    assert watch.said(EventKind.DIED) == ['died (exit code 3); not restarted']
+    assert watch.said(ProcessEventKind.DIED) == ['died (exit code 3); not restarted']
 
 
 def test_who_hears_no_signal_is_killed(watch: Watch) -> None:

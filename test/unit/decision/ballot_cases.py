@@ -9,7 +9,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.rule_names import AGREED_RULES
 from swarm_consensus.decision.rules import judge
@@ -61,8 +61,8 @@ def settle(
     faults: int = 1,
     lies: bool = True,
     weights: tuple[float, ...] = (),
-    before: Outcome | None = None,
-) -> Outcome:
+    before: EpochOutcome | None = None,
+) -> EpochOutcome:
     """Judge ballots, of r1, r2, ... where they come as a list."""
     if isinstance(ballots, list):
         ballots = dict(zip(robots(len(ballots)), ballots, strict=True))

@@ -12,7 +12,7 @@ from typing import Any
 from ballot_cases import GOALS, SIGNS, sees, settle
 import pytest
 
-from swarm_consensus.decision.ballots import Ballot, Outcome
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.entry_point import load_rule
 from swarm_consensus.decision.pooling import bounded
 from swarm_consensus.decision.types import Status
@@ -42,7 +42,7 @@ def write(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Write]:
         sys.modules.pop(name, None)
 
 
-def by_rule(rule: str, *cast: Ballot, **more: Any) -> Outcome:
+def by_rule(rule: str, *cast: Ballot, **more: Any) -> EpochOutcome:
     return settle(replace(SIGNS, fusion=rule), list(cast), **more)
 
 
@@ -52,7 +52,7 @@ def test_rule_decides_from_plain_values(write: Write) -> None:
     told: list[Any] = []
     module = importlib.import_module(rule.partition(':')[0])
     module.rule = lambda votes, subject: told.append((votes, subject))  # type: ignore[attr-defined]
-    before = Outcome(
+    before = EpochOutcome(
         1, Status.DECIDED, '', (), 4, 1, Status.DECIDED, 'fox', b'old', 1.0, '', ('r1',)
     )
     cast = [replace(CAT, late=True), Ballot(), Ballot(choice='dog', value=b'1'), DOG]
@@ -165,7 +165,7 @@ def test_nonsense_is_an_undecided_epoch_with_its_reason(
     write: Write, body: str, reason: str
 ) -> None:
     rule = write(body)
-    first = Outcome(1, Status.DECIDED, revision=1, decided_status=Status.DECIDED, choice='cat')
+    first = EpochOutcome(1, Status.DECIDED, revision=1, decided_status=Status.DECIDED, choice='cat')
     outcome = settle(replace(SIGNS, fusion=rule, revise=True), [CAT, CAT, CAT], before=first)
     assert outcome.reason == f"the rule '{rule}' {reason}"
     assert outcome == replace(first, epoch=2, status=Status.UNDECIDED, reason=outcome.reason)

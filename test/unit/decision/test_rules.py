@@ -28,7 +28,7 @@ import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.decision.ballots import Ballot, Outcome, RequestEnd, answer, in_force
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome, RequestEnd, answer, in_force
 from swarm_consensus.decision.fusion import RULES, fuse
 from swarm_consensus.decision.pooling import POOLING, bounded, pool
 from swarm_consensus.decision.rule_names import AGREED_RULES, FUSION_RULES, POOLS, rule_problem
@@ -36,10 +36,10 @@ from swarm_consensus.decision.rules import judge
 from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.transport.codec import Codec
 
-WIRE: Codec[Ballot | Outcome] = Codec({1: Ballot, 2: Outcome})
+WIRE: Codec[Ballot | EpochOutcome] = Codec({1: Ballot, 2: EpochOutcome})
 
 
-def bits(outcome: Outcome) -> bytes:
+def bits(outcome: EpochOutcome) -> bytes:
     return WIRE.encode(outcome)
 
 
@@ -60,8 +60,8 @@ def test_order_of_the_mapping_never_matters_and_outcomes_travel(
     names = robots(len(cast))
     weights = [0.1 * (number + 1) for number in range(len(cast))]
     faults = (len(cast) - 1) // (3 if lies else 2)
-    first: Outcome | None = None
-    other: Outcome | None = None
+    first: EpochOutcome | None = None
+    other: EpochOutcome | None = None
     for epoch in (1, 2):
         ballots = dict(zip(names, cast, strict=True))
         first = judge(policy, names, weights, faults, lies, ballots, first, epoch)  # type: ignore[arg-type]
@@ -331,7 +331,7 @@ def test_quorum_counts_those_that_spoke_and_is_never_liars_alone(
 ) -> None:
     policy = replace(SIGNS, fusion=rule, quorum=quorum)
 
-    def outcome(count: int) -> Outcome:
+    def outcome(count: int) -> EpochOutcome:
         cast: list[Ballot | None] = [CAT] * count + [Ballot()] * (7 - count)
         return settle(policy, cast, faults=2, lies=lies)
 
@@ -396,7 +396,7 @@ def test_support_is_how_many_must_propose_the_same(lies: bool, support: int, nee
     """Quorum has no say: one robot may have all the reason to ask, and the others none."""
     policy = replace(GOALS, support=support, quorum=7)
 
-    def outcome(count: int) -> Outcome:
+    def outcome(count: int) -> EpochOutcome:
         cast: list[Ballot | None] = [says('charge')] * count + [Ballot()] * (7 - count)
         return settle(policy, cast, faults=2, lies=lies)
 

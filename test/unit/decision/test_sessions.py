@@ -9,7 +9,7 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.protocols import sessions as sessions_module
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.sessions import Admission, Sessions, parse_request_id
+from swarm_consensus.protocols.sessions import SessionAdmission, Sessions, parse_request_id
 
 
 class Log:
@@ -21,18 +21,18 @@ class Log:
 
     def do(
         self, session: str, sequence: int, acked: int = 1, base: int | None = None
-    ) -> tuple[Admission, int | None]:
+    ) -> tuple[SessionAdmission, int | None]:
         """The next entry holds a command; returns how it was judged."""
         self.index += 1
         base = self.index - 1 if base is None else base
         admission, outcome = self.table.admit(self.index, session, sequence, acked, base)
-        if admission is Admission.NEW:
+        if admission is SessionAdmission.NEW:
             self.table.finish(session, sequence, self.index)
         return admission, outcome
 
 
-NEW = (Admission.NEW, None)
-EXPIRED = (Admission.EXPIRED, None)
+NEW = (SessionAdmission.NEW, None)
+EXPIRED = (SessionAdmission.EXPIRED, None)
 
 
 @pytest.mark.parametrize(
@@ -63,9 +63,9 @@ def test_a_repetition_gets_the_first_outcome_also_out_of_order() -> None:
     log = Log()
     assert [log.do('r', n) for n in (3, 1, 7)] == [NEW, NEW, NEW]
     assert [log.do('r', n) for n in (1, 7, 3)] == [
-        (Admission.REPEATED, 2),
-        (Admission.REPEATED, 3),
-        (Admission.REPEATED, 1),
+        (SessionAdmission.REPEATED, 2),
+        (SessionAdmission.REPEATED, 3),
+        (SessionAdmission.REPEATED, 1),
     ]
     assert log.do('r', 2) == NEW
     assert log.table.outcome('r#7') == 3
@@ -79,7 +79,7 @@ def test_what_is_acknowledged_is_forgotten_and_refused_from_then_on() -> None:
         log.do('r', n)
     assert log.do('r', 5, acked=4) == NEW
     assert [log.do('r', n) for n in (1, 2, 3)] == [EXPIRED, EXPIRED, EXPIRED]
-    assert log.do('r', 4) == (Admission.REPEATED, 3)
+    assert log.do('r', 4) == (SessionAdmission.REPEATED, 3)
 
 
 def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
@@ -87,7 +87,7 @@ def test_an_acknowledgement_beyond_all_bounds_costs_no_time() -> None:
     log = Log()
     log.do('r', 1)
     assert log.do('r', 10**17, acked=2**62) == NEW
-    assert log.do('r', 10**17, acked=2**62) == (Admission.REPEATED, 2)
+    assert log.do('r', 10**17, acked=2**62) == (SessionAdmission.REPEATED, 2)
 
 
 def test_a_client_that_keeps_no_account_opens_its_session_with_one() -> None:
@@ -109,7 +109,7 @@ def test_a_command_of_a_session_that_was_given_up_is_refused(
     log.do('b', 1)
     log.do('a', 2)
     log.do('c', 1)
-    assert log.do('a', 1) == (Admission.REPEATED, 1)
+    assert log.do('a', 1) == (SessionAdmission.REPEATED, 1)
     assert log.do('b', 1, base=1) == EXPIRED
     assert log.do('b', 2, acked=0) == EXPIRED
     # A robot that knows the log beyond that opens its session again, and only old copies fail.
@@ -125,7 +125,7 @@ def test_outcomes_are_bounded_in_a_session_and_in_all(monkeypatch: pytest.Monkey
     for n in range(1, 6):
         assert log.do('a', n) == NEW
     assert [log.do('a', n) for n in (1, 2)] == [EXPIRED, EXPIRED]
-    assert log.do('a', 3) == (Admission.REPEATED, 3)
+    assert log.do('a', 3) == (SessionAdmission.REPEATED, 3)
     monkeypatch.setattr(sessions_module, 'OUTCOME_BYTES_MAX', 40)
     log.do('b', 1)
     assert log.do('b', 2) == NEW
@@ -161,10 +161,10 @@ def test_no_command_is_ever_done_twice(seed: int, monkeypatch: pytest.MonkeyPatc
         admission, outcome = log.do(*copy)
         assert twin.do(*copy) == (admission, outcome)
         key = copy[:2]
-        if admission is Admission.NEW:
+        if admission is SessionAdmission.NEW:
             assert key not in done, f'seed {seed}, step {step}: {key} was done twice'
             done[key] = log.index
-        elif admission is Admission.REPEATED:
+        elif admission is SessionAdmission.REPEATED:
             repeated += 1
             assert outcome == done[key], f'seed {seed}, step {step}'
         else:

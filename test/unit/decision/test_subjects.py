@@ -11,7 +11,7 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.decision.policy import Policies, Policy, quorum_of
 from swarm_consensus.decision.subjects import EvidenceResult, Subjects
-from swarm_consensus.decision.types import Contribution, Level, Status
+from swarm_consensus.decision.types import Level, RobotEvidence, Status
 
 MS = 1_000_000
 LABELS = ('cat', 'dog', 'fox')
@@ -34,9 +34,9 @@ ALL = ('a', 'b', 'c')
 
 def evidence(
     robot: str, *probabilities: float, sequence: int = 1, age_ms: int = 0, incarnation: int = 1
-) -> Contribution:
+) -> RobotEvidence:
     """One robot's evidence, given as probabilities of the three labels."""
-    return Contribution(
+    return RobotEvidence(
         robot=robot,
         incarnation=incarnation,
         sequence=sequence,
@@ -109,7 +109,7 @@ def test_give_up_and_too_few_robots_are_undecided() -> None:
 def test_evidence_counts_once_whatever_order_it_comes_in(seed: int) -> None:
     """Duplicates, retries and reordering end in the newest evidence of each robot, once."""
     draw = random.Random(seed)
-    newest: dict[str, Contribution] = {}
+    newest: dict[str, RobotEvidence] = {}
     stream = []
     for robot in ALL:
         for version in range(draw.randint(1, 6)):

@@ -14,14 +14,14 @@ from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.demo.digits import LABELS, TrainedModel, train
 from swarm_consensus.demo.display import line, picture
 from swarm_consensus.demo.report import plot, rows
-from swarm_consensus.demo.score import Score, Sign, fuse_centrally, guess, share, wilson
-from swarm_consensus.demo.show import Moment, Options, Outcome, keep_showing, swarm_yaml
+from swarm_consensus.demo.score import Sign, SignScore, fuse_centrally, guess, share, wilson
+from swarm_consensus.demo.show import DemoOptions, DemoOutcome, Moment, keep_showing, swarm_yaml
 from swarm_consensus.demo.views import ROBOT_VIEWS, SIDE, look, scene_of, view_of
 
 
-def signs() -> Score:
+def signs() -> SignScore:
     """Three signs: two robots, the second sees only the first two."""
-    score = Score(('robot_1', 'robot_2'))
+    score = SignScore(('robot_1', 'robot_2'))
     score.signs += [
         Sign(0, '7', {'robot_1': '7', 'robot_2': '1'}, '7', '7', 0.02),
         Sign(1, '3', {'robot_1': '8', 'robot_2': '3'}, '3', '8', 0.04),
@@ -30,12 +30,12 @@ def signs() -> Score:
     return score
 
 
-def outcome(folder: Path) -> Outcome:
+def outcome(folder: Path) -> DemoOutcome:
     """An outcome around these signs."""
     model = TrainedModel(
         folder / 'digits.onnx', 1.3, np.zeros((3, 8, 8)), np.zeros(3, np.int64), 0.6, 1.0
     )
-    return Outcome(signs(), model, killed=(1, 'robot_2'), returned=(2, 'robot_2'), failover=0.6)
+    return DemoOutcome(signs(), model, killed=(1, 'robot_2'), returned=(2, 'robot_2'), failover=0.6)
 
 
 def test_score_counts_what_was_seen_and_a_missing_decision_is_not_right() -> None:
@@ -97,7 +97,7 @@ def test_trained_model_reads_signs_it_has_not_seen(tmp_path: Path) -> None:
     assert right > 50
     assert 0.3 < model.temperature < 5
     file = tmp_path / 'swarm.yaml'
-    options = Options(5, 20, 0.0, 3, tmp_path)
+    options = DemoOptions(5, 20, 0.0, 3, tmp_path)
     file.write_text(swarm_yaml(options, model, 42))
     swarm = load_swarm(file)
     assert len(swarm.robots) == 5

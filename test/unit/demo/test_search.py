@@ -13,10 +13,16 @@ from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.demo.search import report
-from swarm_consensus.demo.search.mission import Found, Options, Outcome, Score, Search
+from swarm_consensus.demo.search.mission import (
+    FoundObject,
+    Search,
+    SearchOptions,
+    SearchOutcome,
+    SearchScore,
+)
 from swarm_consensus.demo.search.movers import Movers
 from swarm_consensus.demo.search.robot import INSPECT, PAGES, SearchRobot
-from swarm_consensus.perception.object_map.pages import Page, TrackReport
+from swarm_consensus.perception.object_map.pages import MapPage, TrackReport
 from swarm_consensus.protocols.allocation import Task
 from swarm_consensus.protocols.tasks import ReportKind, TaskRecord, TaskStatus
 from swarm_consensus.runtime.events import Input
@@ -149,7 +155,7 @@ def page_of_another(*ids: tuple[int, ...]) -> ObjectPageNotification:
         )
         for number, each in enumerate(ids, start=1)
     )
-    page = Page(1_000_000, ('crate',), tracks, (), ())
+    page = MapPage(1_000_000, ('crate',), tracks, (), ())
     return ObjectPageNotification('other', 1, 1, PAGES.encode(page))
 
 
@@ -182,8 +188,8 @@ def test_a_robot_that_is_to_stop_says_that_it_has() -> None:
 # -- the whole ------------------------------------------------------------------------------------
 
 
-def run(**options) -> Outcome:
-    with Search(Options(**options)) as search:
+def run(**options) -> SearchOutcome:
+    with Search(SearchOptions(**options)) as search:
         return search.run()
 
 
@@ -223,11 +229,11 @@ def test_sim_prints_its_report_and_draws_its_picture(
 
 
 def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
-    def found(name: str, truth: str, choice: str) -> Found:
-        return Found(name, 1.0, 1.0, truth, choice, 0.9, ('a',))
+    def found(name: str, truth: str, choice: str) -> FoundObject:
+        return FoundObject(name, 1.0, 1.0, truth, choice, 0.9, ('a',))
 
-    outcome = Outcome(
-        options=Options(robots=2, objects=4, loss=0.1, split=True),
+    outcome = SearchOutcome(
+        options=SearchOptions(robots=2, objects=4, loss=0.1, split=True),
         arena=draw(1, ('a', 'b'), 4),
         things=(
             found('object_1', 'ball', 'ball'),
@@ -235,8 +241,8 @@ def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
             found('object_3', '', 'ball'),
             found('object_4', 'crate', ''),
         ),
-        central=Score(4, 3),
-        alone={'a': Score(3, 2), 'b': Score(2, 0)},
+        central=SearchScore(4, 3),
+        alone={'a': SearchScore(3, 2), 'b': SearchScore(2, 0)},
         agreeing=1,
         done={'a': 3, 'b': 2},
         seconds=60.0,
@@ -249,7 +255,7 @@ def test_the_report_sets_the_swarm_beside_a_centre_and_single_robots() -> None:
         top=np.zeros((640, 800, 3), np.uint8),
         links=(),
     )
-    assert outcome.swarm == Score(3, 1)
+    assert outcome.swarm == SearchScore(3, 1)
     rows = [list(column.cells) for column in report.table(outcome).columns[1:]]
     assert rows == [['3', '4', '3', '2.5'], ['1', '3', '2', '1.0']]
     said = '\n'.join(report.lines(outcome))

@@ -8,10 +8,10 @@ from swarm_consensus.event_log.book import Key
 from swarm_consensus.protocols.event_log.holders import holders
 from swarm_consensus.protocols.event_log.messages import FORMAT
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
     Channel,
     NewRecord,
+    RecordAppend,
     StreamSettings,
 )
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
@@ -42,7 +42,7 @@ def append(logs: RobotLogs, text: str, copies: int) -> list[Appended]:
     """Write a record at r1; returns its acknowledgement, or nothing."""
     told: list[Appended] = []
     record = NewRecord(text.encode(), Channel('/notes'))
-    logs.append('r1', 'notes', Append((record,)), copies, told.append)
+    logs.append('r1', 'notes', RecordAppend((record,)), copies, told.append)
     run(logs, 1)
     return told
 

@@ -22,10 +22,10 @@ from swarm_consensus.event_log.errors import StreamFullError
 from swarm_consensus.event_log.files import Folder
 from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Channel,
     NewRecord,
     Reason,
+    RecordAppend,
     StreamSettings,
 )
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
@@ -53,7 +53,7 @@ def write(stream: Stream, first: int, acknowledged: list[int]) -> None:
             NewRecord(data_of(each), NOTES, f'k{each % 5}')
             for each in range(number, number + count)
         )
-        stream.append([Append(records, 'p', number + 1)], number * SECOND)
+        stream.append([RecordAppend(records, 'p', number + 1)], number * SECOND)
         acknowledged += range(number, number + count)
         number += count
     stream.close()
@@ -119,7 +119,7 @@ def test_a_full_disk_refuses_loses_nothing_and_goes_on() -> None:
 
 def test_the_real_disk_refuses_what_has_no_room_too(tmp_path: Path) -> None:
     stream = opened(Folder(tmp_path), False)
-    stream.append([Append((NewRecord(b'kept', NOTES),))], SECOND)
+    stream.append([RecordAppend((NewRecord(b'kept', NOTES),))], SECOND)
     (path,) = tmp_path.iterdir()
     before = path.read_bytes()
     limit = resource.getrlimit(resource.RLIMIT_FSIZE)
@@ -127,12 +127,12 @@ def test_the_real_disk_refuses_what_has_no_room_too(tmp_path: Path) -> None:
     resource.setrlimit(resource.RLIMIT_FSIZE, (len(before) + 100, limit[1]))
     try:
         with pytest.raises(StreamFullError, match='nothing was written: File too large'):
-            stream.append([Append((NewRecord(bytes(2_000), NOTES),))], SECOND)
+            stream.append([RecordAppend((NewRecord(bytes(2_000), NOTES),))], SECOND)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limit)
         signal.signal(signal.SIGXFSZ, handler)
     assert path.read_bytes() == before
-    stream.append([Append((NewRecord(b'fits now', NOTES),))], SECOND)
+    stream.append([RecordAppend((NewRecord(b'fits now', NOTES),))], SECOND)
     assert [record.data for record in stream.read(0).records] == [b'kept', b'fits now']
 
 
@@ -174,7 +174,7 @@ def test_damage_anywhere_is_said_and_the_rest_is_served() -> None:
             assert len(gone) <= 2, f'{name} at {at}'
             lost += len(gone)
             # New records never get the offset of one that was lost.
-            (result,) = stream.append([Append((NewRecord(data_of(COUNT), NOTES),))], SECOND)
+            (result,) = stream.append([RecordAppend((NewRecord(data_of(COUNT), NOTES),))], SECOND)
             assert result.offset == COUNT
             assert readable(opened(again, False)) == (served | {COUNT}, gone)
     assert lost > 100

@@ -18,12 +18,12 @@ from swarm_consensus.event_log.errors import NoSuchOffsetError, RefusedError
 from swarm_consensus.event_log.files import Files
 from swarm_consensus.event_log.stream import Stream
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
     Channel,
     Missing,
     NewRecord,
     Reason,
+    RecordAppend,
     StreamSettings,
 )
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
@@ -46,7 +46,7 @@ def add(
     stream: Stream, *texts: str, now_s: int = 1, key: str = '', producer: str = '', number: int = 0
 ) -> Appended:
     records = tuple(NewRecord(text.encode(), NOTES, key) for text in texts)
-    (result,) = stream.append([Append(records, producer, number)], now_s * SECOND)
+    (result,) = stream.append([RecordAppend(records, producer, number)], now_s * SECOND)
     return result
 
 
@@ -112,27 +112,34 @@ def test_what_a_producer_repeats_counts_once_also_after_a_reboot(disk: FragileFo
 def test_one_write_takes_the_appends_of_all_who_wait(disk: FragileFolder) -> None:
     stream = opened(disk)
     note = (NewRecord(b'a', NOTES),)
-    appends = [Append(note, 'one', 1), Append(note, 'two', 1), Append(note, 'one', 1)]
+    appends = [
+        RecordAppend(note, 'one', 1),
+        RecordAppend(note, 'two', 1),
+        RecordAppend(note, 'one', 1),
+    ]
     assert stream.append(appends, SECOND) == [Appended(0), Appended(1), Appended(0, repeated=1)]
 
 
 @pytest.mark.parametrize(
     ('append', 'reason'),
     [
-        (Append((NewRecord(bytes(101), NOTES),)), 'record 1 of 1 has 101 bytes, and .* takes 100'),
-        (Append(()), 'no record'),
-        (Append((NewRecord(b'', NOTES, 'k' * 501),)), 'key of record 1'),
-        (Append((NewRecord(b'', NOTES),), '', 3), 'name the producer'),
-        (Append((NewRecord(b'', NOTES),), 'p', -1), 'number is -1'),
-        (Append((NewRecord(b'', NOTES),), 'p' * 101), 'at most 100 characters'),
+        (
+            RecordAppend((NewRecord(bytes(101), NOTES),)),
+            'record 1 of 1 has 101 bytes, and .* takes 100',
+        ),
+        (RecordAppend(()), 'no record'),
+        (RecordAppend((NewRecord(b'', NOTES, 'k' * 501),)), 'key of record 1'),
+        (RecordAppend((NewRecord(b'', NOTES),), '', 3), 'name the producer'),
+        (RecordAppend((NewRecord(b'', NOTES),), 'p', -1), 'number is -1'),
+        (RecordAppend((NewRecord(b'', NOTES),), 'p' * 101), 'at most 100 characters'),
     ],
 )
 def test_what_it_does_not_take_is_refused_whole(
-    disk: FragileFolder, append: Append, reason: str
+    disk: FragileFolder, append: RecordAppend, reason: str
 ) -> None:
     stream = opened(disk, record_bytes_max=100)
     with pytest.raises(RefusedError, match=reason):
-        stream.append([Append((NewRecord(b'good', NOTES),)), append], SECOND)
+        stream.append([RecordAppend((NewRecord(b'good', NOTES),)), append], SECOND)
     assert stream.end == 0
 
 
@@ -192,7 +199,7 @@ def test_tools_of_mcap_read_it_while_it_grows_and_when_it_is_closed(disk: Fragil
     stream = opened(disk)
     add(stream, '{"n": 1}', now_s=3)
     word = NewRecord(b'\0\1\0\0hello', WORDS, published_ns=7)
-    stream.append([Append((word, NewRecord(b'{"n": 2}', NOTES)))], 4 * SECOND)
+    stream.append([RecordAppend((word, NewRecord(b'{"n": 2}', NOTES)))], 4 * SECOND)
     for closed in (False, True):
         if closed:
             stream.close()
@@ -221,7 +228,7 @@ def test_a_new_channel_gets_an_unused_number_beside_duplicates(disk: FragileFold
     placeholder = Channel('/notes', 'json', '', 'jsonschema', b'{}')
     for channels in ((placeholder, NOTES), (WORDS,)):
         stream = Stream(disk, 'notes', StreamSettings())
-        stream.append([Append(tuple(NewRecord(b'{}', each) for each in channels))], SECOND)
+        stream.append([RecordAppend(tuple(NewRecord(b'{}', each) for each in channels))], SECOND)
         stream.close()
     records = Stream(disk, 'notes', StreamSettings()).read(0).records
     assert [each.channel for each in records] == [NOTES, NOTES, WORDS]

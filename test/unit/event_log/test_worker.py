@@ -13,13 +13,13 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.event_log import worker
 from swarm_consensus.event_log.files import Folder
-from swarm_consensus.event_log.worker import Refusal, StreamReport, StreamWorker
+from swarm_consensus.event_log.worker import StreamRefusal, StreamReport, StreamWorker
 from swarm_consensus.protocols.event_log.records import (
-    Append,
     Appended,
     Channel,
     NewRecord,
-    Page,
+    RecordAppend,
+    StreamPage,
     StreamSettings,
 )
 from swarm_consensus.storage.turns import Turns
@@ -54,8 +54,8 @@ def streams(tmp_path: Path) -> Iterator[Streams]:
     it.worker.close()
 
 
-def notes(*texts: str, producer: str = '', number: int = 0) -> Append:
-    return Append(tuple(NewRecord(x.encode(), NOTES) for x in texts), producer, number)
+def notes(*texts: str, producer: str = '', number: int = 0) -> RecordAppend:
+    return RecordAppend(tuple(NewRecord(x.encode(), NOTES) for x in texts), producer, number)
 
 
 def test_what_is_handed_over_just_as_the_thread_takes_its_turn_is_not_lost(
@@ -81,7 +81,7 @@ def test_appends_are_answered_when_they_can_be_read(streams: Streams) -> None:
     assert streams.ask('append', 'notes', notes('a', 'b')) == Appended(0)
     assert [record.data for record in streams.read(0).records] == [b'a', b'b']
     refused = streams.ask('append', 'notes', notes('x' * 101))
-    assert isinstance(refused, Refusal) and 'has 101 bytes' in refused.reason
+    assert isinstance(refused, StreamRefusal) and 'has 101 bytes' in refused.reason
     refused = streams.ask('append', 'nots', notes('a'))
     assert refused.reason == "this robot has no stream 'nots'; there are: notes, other"
     assert 'never was' in streams.read(7).reason
@@ -108,7 +108,7 @@ def test_what_waits_is_written_together(streams: Streams, monkeypatch: pytest.Mo
 
 
 def test_a_reader_waits_for_the_next_record(streams: Streams) -> None:
-    assert streams.read(0, wait_s=0.01) == Page((), 0, 0)
+    assert streams.read(0, wait_s=0.01) == StreamPage((), 0, 0)
     told: Queue[Any] = Queue()
     streams.worker.read('notes', lambda stream: stream.end, 10, told.put, WAIT_S)
     streams.ask('append', 'notes', notes('now'))
@@ -149,7 +149,9 @@ def test_a_disk_that_failed_is_used_again(
     with monkeypatch.context() as broken:
         broken.setattr(Folder, 'sync', fail)
         refused = streams.ask('append', 'notes', notes('b', producer='p', number=2))
-    assert refused == Refusal('stream notes: the disk failed: Input/output error', certain=False)
+    assert refused == StreamRefusal(
+        'stream notes: the disk failed: Input/output error', certain=False
+    )
     # It may have been written: only the same producer tells.
     assert streams.ask('append', 'notes', notes('b', producer='p', number=2)).offset == 1
     assert [record.data for record in streams.read(0).records] == [b'a', b'b']

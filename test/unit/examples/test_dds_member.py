@@ -13,10 +13,10 @@ from cyclonedds.sub import DataReader
 from cyclonedds.topic import Topic
 
 from swarm_consensus.examples._dds_types import Decision, MarkedReply, MarkedRequest, Time
-from swarm_consensus.examples.dds_member import PASSING, Member
+from swarm_consensus.examples.dds_member import PASSING, DdsMember
 
 
-def serve(member: Member, done: Event) -> None:
+def serve(member: DdsMember, done: Event) -> None:
     """Decide, as /robot_1, whatever is proposed."""
     participant = member._participant
     requests = Topic(participant, 'rq/robot_1/proposeRequest', MarkedRequest)
@@ -36,10 +36,10 @@ def serve(member: Member, done: Event) -> None:
 
 def test_it_proposes_through_a_robot_on_cyclone_dds(ros_environment: dict[str, str]) -> None:
     done = Event()
-    robot = Thread(target=serve, args=(Member(), done))
+    robot = Thread(target=serve, args=(DdsMember(), done))
     robot.start()
     try:
-        decision = Member().propose('/robot_1', 'mode', 'search', b'now', timeout=20.0)
+        decision = DdsMember().propose('/robot_1', 'mode', 'search', b'now', timeout=20.0)
     finally:
         done.set()
         robot.join()

@@ -4,26 +4,26 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.feed.routes import Consumer, Input, parse_choices, plan
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Role, Stream
+from swarm_consensus.feed.routes import FeedTarget, Input, parse_choices, plan
+from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole, SourceTopic
 
 
-def robot(name: str, kind: str = IMAGE) -> Consumer:
+def robot(name: str, kind: str = IMAGE) -> FeedTarget:
     others = (
-        Input(Role.CAMERA_INFO, f'/{name}/camera/camera_info'),
-        Input(Role.DEPTH, f'/{name}/camera/depth/image_raw'),
-        Input(Role.ODOMETRY, f'/{name}/odom', needed=False),
+        Input(SensorRole.CAMERA_INFO, f'/{name}/camera/camera_info'),
+        Input(SensorRole.DEPTH, f'/{name}/camera/depth/image_raw'),
+        Input(SensorRole.ODOMETRY, f'/{name}/odom', needed=False),
     )
-    sensor = Input(Role.IMAGE, f'/{name}/camera/image_raw', kind)
-    return Consumer(name, f'/{name}/inference_node', sensor, others)
+    sensor = Input(SensorRole.IMAGE, f'/{name}/camera/image_raw', kind)
+    return FeedTarget(name, f'/{name}/inference_node', sensor, others)
 
 
-def camera(prefix: str) -> list[Stream]:
+def camera(prefix: str) -> list[SourceTopic]:
     return [
-        Stream(f'{prefix}/image_raw', IMAGE, Role.IMAGE),
-        Stream(f'{prefix}/camera_info', 'info', Role.CAMERA_INFO),
-        Stream(f'{prefix}/depth/image_raw', IMAGE, Role.DEPTH),
-        Stream(f'{prefix}/depth/camera_info', 'info', Role.CAMERA_INFO),
+        SourceTopic(f'{prefix}/image_raw', IMAGE, SensorRole.IMAGE),
+        SourceTopic(f'{prefix}/camera_info', 'info', SensorRole.CAMERA_INFO),
+        SourceTopic(f'{prefix}/depth/image_raw', IMAGE, SensorRole.DEPTH),
+        SourceTopic(f'{prefix}/depth/camera_info', 'info', SensorRole.CAMERA_INFO),
     ]
 
 
@@ -43,7 +43,7 @@ def test_one_camera_goes_to_every_robot_whatever_its_name():
 
 def test_each_robot_gets_its_own_topics_of_a_recording_of_several():
     streams = [*camera('/a/camera'), *camera('/b/camera')]
-    streams += [Stream(f'/{name}/odom', 'odometry', Role.ODOMETRY) for name in 'ab']
+    streams += [SourceTopic(f'/{name}/odom', 'odometry', SensorRole.ODOMETRY) for name in 'ab']
     found = routed(streams, [robot('a'), robot('b')])
     assert len(found) == 8 and all(topic == name for topic, name in found.items())
     # The other topics follow the images.
@@ -60,7 +60,10 @@ def test_of_two_cameras_the_user_chooses_one():
 
 
 def test_of_raw_and_compressed_images_the_type_of_the_model_is_taken():
-    streams = [*camera('/c'), Stream('/c/image_raw/compressed', COMPRESSED_IMAGE, Role.IMAGE)]
+    streams = [
+        *camera('/c'),
+        SourceTopic('/c/image_raw/compressed', COMPRESSED_IMAGE, SensorRole.IMAGE),
+    ]
     for kind, name in ((IMAGE, '/c/image_raw'), (COMPRESSED_IMAGE, '/c/image_raw/compressed')):
         assert routed(streams, [robot('a', kind)])['/a/camera/image_raw'] == name
 
@@ -74,7 +77,7 @@ def test_the_calibration_of_another_camera_is_not_used():
 
 
 def test_a_source_without_data_for_any_model_is_an_error():
-    scan = Stream('/scan', 'scan', Role.SCAN)
+    scan = SourceTopic('/scan', 'scan', SensorRole.SCAN)
     with pytest.raises(FeedError, match=r'no images for /a/camera/image_raw; it has /scan \(scans'):
         plan([scan], [robot('a')])
     with pytest.raises(FeedError, match='/a/camera/image_raw takes images, not /scan'):
@@ -82,14 +85,14 @@ def test_a_source_without_data_for_any_model_is_an_error():
 
 
 def test_a_chosen_topic_is_played_or_reported():
-    streams = [*camera('/front'), Stream('/scan', 'scan', Role.SCAN)]
+    streams = [*camera('/front'), SourceTopic('/scan', 'scan', SensorRole.SCAN)]
     assert routed(streams, [robot('a')], '/scan:=lidar')['/a/lidar'] == '/scan'
     (warning,) = plan(streams, [robot('a')], parse_choices(['/scan'], streams)).warnings
     assert warning.startswith('/scan is not played')
 
 
 def test_recorded_data_is_not_mixed_with_that_of_a_running_driver():
-    streams = [*camera('/front'), Stream('/odom', 'odometry', Role.ODOMETRY)]
+    streams = [*camera('/front'), SourceTopic('/odom', 'odometry', SensorRole.ODOMETRY)]
     with pytest.raises(FeedError, match='/driver already publishes on /a/camera/image_raw'):
         plan(streams, [robot('a')], publisher_of=lambda topic: '/driver')
     found = plan(streams, [robot('a')], publisher_of=lambda t: '/base' if t == '/a/odom' else '')

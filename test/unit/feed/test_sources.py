@@ -23,7 +23,13 @@ from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, w
 from swarm_consensus.cli.feed import add_arguments
 from swarm_consensus.feed.formats import open_source
 from swarm_consensus.feed.messages import converted, image_message
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, Item, Role
+from swarm_consensus.feed.source import (
+    COMPRESSED_IMAGE,
+    IMAGE,
+    FeedError,
+    SensorRole,
+    SourceMessage,
+)
 from swarm_consensus.feed.video import VideoFile, VideoWriter, Webcam
 from swarm_consensus.recording.journal import JournalWriter
 
@@ -34,7 +40,7 @@ def gray(level: int, height: int = 32, width: int = 48) -> np.ndarray:
     return np.full((height, width, 3), level, np.uint8)
 
 
-def played(path: Path, fps: float = 5.0) -> list[Item]:
+def played(path: Path, fps: float = 5.0) -> list[SourceMessage]:
     source = open_source(path, fps)
     return list(source.items([stream.name for stream in source.streams]))
 
@@ -138,11 +144,11 @@ def test_a_recording_offers_its_sensor_topics(tmp_path, mcap):
     bag = write_bag(tmp_path / 'bag', [(t, LOGGED_NS, m) for t, m in messages.items()], mcap)
     for path in (bag, next(bag.glob('*.mcap' if mcap else '*.db3'))):
         assert {stream.name: stream.role for stream in open_source(path, 5.0).streams} == {
-            '/left': Role.IMAGE,
-            '/range': Role.DEPTH,
-            '/range/compressedDepth': Role.DEPTH,
-            '/points': Role.CLOUD,
-            '/scan': Role.SCAN,
+            '/left': SensorRole.IMAGE,
+            '/range': SensorRole.DEPTH,
+            '/range/compressedDepth': SensorRole.DEPTH,
+            '/points': SensorRole.CLOUD,
+            '/scan': SensorRole.SCAN,
         }
         assert len(played(path)) == 5
 

@@ -13,7 +13,7 @@ from swarm_testing.onnx_models import linear_model, passing_model, save_model, v
 from swarm_consensus.inference.adoption import Adoption
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.initializers import Blueprint
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.trial import load_held_out, score
 from swarm_consensus.protocols.model_exchange.architecture import digest
@@ -60,7 +60,7 @@ def test_a_model_with_other_parameters_answers_by_them(path):
     blueprint = Blueprint(path)
     other = RNG.normal(size=18).astype(np.float32)
     content = blueprint.build(other)
-    model = Model(spec_of(path), content)
+    model = LoadedModel(spec_of(path), content)
     model.preprocessor.write(INPUTS[0])
     assert np.allclose(model.run(), INPUTS[0] @ other.reshape(6, 3), rtol=1e-4)
     # The file itself, and what else stands in the graph, stay as they were.
@@ -84,7 +84,7 @@ def test_parameters_keep_their_type_in_the_model(tmp_path, kind):
         [value('y', [1, 3], kind)],
         [numpy_helper.from_array(np.array([1, 2, 3], dtype), 'w')],
     )
-    model = Model(spec_of(path), Blueprint(path).build(np.array([2, 4, 8], np.float32)))
+    model = LoadedModel(spec_of(path), Blueprint(path).build(np.array([2, 4, 8], np.float32)))
     model.preprocessor.write(np.ones(3, np.float32))
     assert model.run().tolist() == [2, 4, 8]
     assert model.run().dtype == dtype
@@ -100,7 +100,7 @@ def test_weights_in_files_beside_the_model_become_part_of_it(tmp_path, path):
     assert np.array_equal(blueprint.vector, WEIGHTS.reshape(-1))
     content = blueprint.build(blueprint.vector)
     (tmp_path / 'weights.bin').unlink()
-    model = Model(spec_of(outside), content)
+    model = LoadedModel(spec_of(outside), content)
     model.preprocessor.write(INPUTS[0])
     assert np.allclose(model.run(), INPUTS[0] @ WEIGHTS, rtol=1e-4)
 
@@ -120,7 +120,7 @@ def test_a_file_that_is_no_model_is_said(tmp_path):
 
 
 def test_the_score_is_that_of_the_held_out_batch(path, held_out):
-    model = Model(spec_of(path))
+    model = LoadedModel(spec_of(path))
     found = score(model, load_held_out(Path(held_out), model))
     logits = (INPUTS @ WEIGHTS).astype(np.float64)
     log_p = logits - np.log(np.exp(logits).sum(axis=1, keepdims=True))
@@ -130,7 +130,7 @@ def test_the_score_is_that_of_the_held_out_batch(path, held_out):
 
 def test_labels_of_the_batch_may_be_names(tmp_path, path):
     np.savez(tmp_path / 'named.npz', inputs=INPUTS, labels=np.array(LABELS)[TRUTH])
-    model = Model(spec_of(path))
+    model = LoadedModel(spec_of(path))
     assert score(model, load_held_out(tmp_path / 'named.npz', model)).accuracy == 1.0
 
 
@@ -150,12 +150,12 @@ def test_labels_of_the_batch_may_be_names(tmp_path, path):
 def test_a_batch_that_does_not_fit_says_what_to_change(tmp_path, path, arrays, message):
     np.savez(tmp_path / 'bad.npz', **arrays)
     with pytest.raises(ModelError, match=message):
-        load_held_out(tmp_path / 'bad.npz', Model(spec_of(path)))
+        load_held_out(tmp_path / 'bad.npz', LoadedModel(spec_of(path)))
 
 
 def test_a_batch_that_is_not_there_is_said(tmp_path, path):
     with pytest.raises(ModelError, match='does not exist'):
-        load_held_out(tmp_path / 'none.npz', Model(spec_of(path)))
+        load_held_out(tmp_path / 'none.npz', LoadedModel(spec_of(path)))
 
 
 # -- adoption -------------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from swarm_testing.onnx_models import answering_model
 
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, Fit, OutputKind, Resize, spec_from
 
@@ -41,17 +41,21 @@ def load(
     properties: dict[str, str] | None = None,
     kind: int = TensorProto.FLOAT,
     **parameters: Any,
-) -> Model:
+) -> LoadedModel:
     """Load a classifier with a free input size as inference_node does, with files beside it."""
     for name, content in files.items():
         (directory / name).write_text(json.dumps(content))
     answers = {'y': np.array([[0.9, 0.1]], np.float32)}
     path = answering_model(directory / 'm.onnx', [1, 3, 'h', 'w'], answers, properties, kind=kind)
     defaults = {each.name: each.default for each in INFERENCE_PARAMETERS}
-    return Model(spec_from(defaults | {'model': str(path), 'labels': ['a', 'b']} | parameters))
+    return LoadedModel(
+        spec_from(defaults | {'model': str(path), 'labels': ['a', 'b']} | parameters)
+    )
 
 
-def assert_input(model: Model, resized: tuple[int, int], resample: int, mean=MEAN, std=STD) -> None:
+def assert_input(
+    model: LoadedModel, resized: tuple[int, int], resample: int, mean=MEAN, std=STD
+) -> None:
     """Compare with the libraries' steps: resize to a width and height, crop 32x32, normalise."""
     left, top = ((side - 32) // 2 for side in resized)
     image = Image.fromarray(IMAGE).resize(resized, resample).crop((left, top, left + 32, top + 32))

@@ -10,7 +10,7 @@ from swarm_testing.onnx_models import linear_model
 
 from swarm_consensus.inference.dry_run import dry_run
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import spec_from
 
 WEIGHTS = np.random.default_rng(0).normal(size=(12, 3)).astype(np.float32)
@@ -18,9 +18,9 @@ WEIGHTS = np.random.default_rng(0).normal(size=(12, 3)).astype(np.float32)
 SCORES = np.full((12, 3), [0.08, 0.05, 0.01], np.float32)
 
 
-def declared(path: Path, kind: str) -> Model:
+def declared(path: Path, kind: str) -> LoadedModel:
     values = {'input': 'tensor', 'model': str(path), 'labels': ['a', 'b', 'c']}
-    return Model(spec_from(values | {'output_kind': kind}))
+    return LoadedModel(spec_from(values | {'output_kind': kind}))
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.hub_files import with_files_beside
 from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.pixels import pixels_of
-from swarm_consensus.inference.spec import Color, Task, spec_from
+from swarm_consensus.inference.spec import Color, ModelTask, spec_from
 
 # As the tools write them, less what says nothing about detectors.
 CONFIG = {'model_type': 'detr', 'id2label': {'1': 'box', '0': 'N/A', '2': 'ball'}}
@@ -125,21 +125,21 @@ def test_the_picture_fills_the_mask(tmp_path):
 )
 def test_sizes_and_pixels_as_the_files_write_them(tmp_path, changes, height, width, pixels):
     write(tmp_path, preprocessor=PREPROCESSOR | changes)
-    told = with_files_beside(Metadata(), tmp_path / 'model.onnx', Task.DETECTION)
+    told = with_files_beside(Metadata(), tmp_path / 'model.onnx', ModelTask.DETECTION)
     assert (told.height, told.width, told.pixels) == (height, width, pixels)
 
 
 def test_damaged_files_and_those_of_others(tmp_path):
     path = tmp_path / 'model.onnx'
-    assert with_files_beside(Metadata(), path, Task.DETECTION) == Metadata()
+    assert with_files_beside(Metadata(), path, ModelTask.DETECTION) == Metadata()
     for other in ({'port': 80}, ['id2label'], {'id2label': 'none'}):
         (tmp_path / 'config.json').write_text(json.dumps(other))
-        assert with_files_beside(Metadata(), path, Task.DETECTION) == Metadata()
+        assert with_files_beside(Metadata(), path, ModelTask.DETECTION) == Metadata()
     for size in ({'height': 'tall'}, {'height': 9}, [60, 80]):
         write(tmp_path, preprocessor={'size': size})
         with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
-            with_files_beside(Metadata(), path, Task.DETECTION)
+            with_files_beside(Metadata(), path, ModelTask.DETECTION)
     for damaged in ('text', {'image_mean': 0.5}):
         write(tmp_path, preprocessor=damaged)
         with pytest.raises(ModelError, match=r'does not say how .* copy it again'):
-            with_files_beside(Metadata(), path, Task.DETECTION)
+            with_files_beside(Metadata(), path, ModelTask.DETECTION)

@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.onnx_models import linear_model, passing_model, save_model, value
 
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.preprocess import ImagePreprocessor, TensorPreprocessor
 from swarm_consensus.inference.spec import Spec, spec_from
 
@@ -31,7 +31,7 @@ def good(tmp_path) -> Path:
 
 
 def test_a_model_runs_on_what_the_preprocessor_holds(good):
-    model = Model(spec_of(good))
+    model = LoadedModel(spec_of(good))
     assert isinstance(model.preprocessor, TensorPreprocessor)
     values = np.arange(12, dtype=np.float32)
     model.preprocessor.write(values)
@@ -44,8 +44,8 @@ def test_a_model_runs_on_what_the_preprocessor_holds(good):
 
 def test_the_right_hash_is_taken_in_either_case(good):
     digest = hashlib.sha256(good.read_bytes()).hexdigest()
-    Model(spec_of(good, model_hash=digest))
-    Model(spec_of(good, model_hash=digest.upper()))
+    LoadedModel(spec_of(good, model_hash=digest))
+    LoadedModel(spec_of(good, model_hash=digest.upper()))
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_the_right_hash_is_taken_in_either_case(good):
 )
 def test_every_type_of_input_that_is_offered_works(tmp_path, kind):
     path = linear_model(tmp_path / 'm.onnx', [1, 3, 2, 2], WEIGHTS, kind=kind)
-    model = Model(spec_of(path, input='image'))
+    model = LoadedModel(spec_of(path, input='image'))
     assert isinstance(model.preprocessor, ImagePreprocessor)
     model.preprocessor.buffer[:] = 1
     assert np.allclose(model.run(), WEIGHTS.sum(axis=0), rtol=1e-3)
@@ -70,13 +70,13 @@ def test_threads_do_not_spin_unless_told_to(good, monkeypatch):
         plain(self, key, text)
 
     monkeypatch.setattr(onnxruntime.SessionOptions, 'add_session_config_entry', note)
-    Model(spec_of(good, threads_intra=2))
+    LoadedModel(spec_of(good, threads_intra=2))
     assert ('session.intra_op.allow_spinning', '0') in entries
     assert ('session.inter_op.allow_spinning', '0') in entries
 
 
 def test_a_provider_that_is_not_there_is_fallen_back_from_aloud(good):
-    model = Model(spec_of(good, providers=['CUDAExecutionProvider', 'CPUExecutionProvider']))
+    model = LoadedModel(spec_of(good, providers=['CUDAExecutionProvider', 'CPUExecutionProvider']))
     if model.info.providers[0] == 'CUDAExecutionProvider':
         pytest.skip('this machine has CUDA')
     assert model.info.fallback.startswith('running on CPUExecutionProvider: CUDA')
@@ -84,7 +84,7 @@ def test_a_provider_that_is_not_there_is_fallen_back_from_aloud(good):
 
 def failing(path: Path, **changes) -> str:
     with pytest.raises(ModelError) as caught:
-        Model(spec_of(path, **changes))
+        LoadedModel(spec_of(path, **changes))
     return str(caught.value)
 
 
@@ -233,7 +233,7 @@ def test_two_outputs_want_a_name(two_outputs):
     said = failing(two_outputs)
     assert 'has 2 outputs: set output to the name' in said
     assert 'probabilities [1, 4] tensor(float)' in said
-    Model(spec_of(two_outputs, output='probabilities', output_kind='probabilities'))
+    LoadedModel(spec_of(two_outputs, output='probabilities', output_kind='probabilities'))
 
 
 def test_an_output_that_is_not_there(two_outputs):

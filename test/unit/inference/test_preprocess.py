@@ -22,7 +22,7 @@ from swarm_consensus.inference.preprocess import (
     ScanPreprocessor,
     TensorPreprocessor,
 )
-from swarm_consensus.inference.samplers import FourTaps, Nearest, Window
+from swarm_consensus.inference.samplers import FourTaps, Nearest, WindowSampler
 from swarm_consensus.inference.spec import Color, Fit, InputKind, Layout, Resize, ScanFill, Spec
 
 PIXELS_MAX = 1_000_000
@@ -236,7 +236,7 @@ def test_the_random_cases_go_through_every_sampler_often():
     for seed in range(300):
         spec, picture, height, width = random_case(random.Random(seed))
         used[type(plan_gather(spec, picture.view().geometry, height, width).sampler)] += 1
-    assert set(used) == {Window, Nearest, FourTaps}
+    assert set(used) == {WindowSampler, Nearest, FourTaps}
     assert min(used.values()) >= 20, used
 
 

@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.onnx_models import linear_model
 
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.model import Model
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.providers import choose_providers, describe_fallback, parse_options
 from swarm_consensus.inference.spec import spec_from
 
@@ -87,10 +87,10 @@ def on_gpu(tmp_path, monkeypatch):
     monkeypatch.setattr(onnxruntime, 'InferenceSession', GpuSession)
     monkeypatch.setattr(onnxruntime, 'get_available_providers', lambda: list(KNOWN))
 
-    def load(*options: str, weight: float = 1.0) -> Model:
+    def load(*options: str, weight: float = 1.0) -> LoadedModel:
         path = linear_model(tmp_path / 'm.onnx', [1, 4], np.full((4, 2), weight, np.float32))
         values = {'input': 'tensor', 'model': str(path), 'labels': ['a', 'b']}
-        return Model(spec_from(values | {'providers': KNOWN, 'provider_options': options}))
+        return LoadedModel(spec_from(values | {'providers': KNOWN, 'provider_options': options}))
 
     return load
 

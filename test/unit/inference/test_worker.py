@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.inference import worker as module
-from swarm_consensus.inference.worker import Worker
+from swarm_consensus.inference.worker import InferenceWorker
 
 
 class Bench:
@@ -20,7 +20,9 @@ class Bench:
         self.errors: list[Exception] = []
         self.entered = threading.Semaphore(0)
         self.allowed = threading.Semaphore(0)
-        self.worker: Worker[object] = Worker(self._process, self.errors.append, **arguments)
+        self.worker: InferenceWorker[object] = InferenceWorker(
+            self._process, self.errors.append, **arguments
+        )
         self.worker.start()
 
     def _process(self, frame: object) -> None:
@@ -144,7 +146,7 @@ def test_the_rate_is_kept_and_the_newest_frame_waits_for_its_turn(monkeypatch):
     monkeypatch.setattr(module, 'time', clock)
     begun: list[tuple[float, int]] = []
     # Slow, so that frames come between two runs also where this thread is held up.
-    worker: Worker[int] = Worker(
+    worker: InferenceWorker[int] = InferenceWorker(
         lambda frame: begun.append((clock.now, frame)), print, rate_max=5.0
     )
     worker.start()
@@ -170,7 +172,7 @@ def test_a_new_rate_holds_for_a_frame_that_waits_already():
         if frame == 2:
             done.set()
 
-    worker: Worker[int] = Worker(process, print, rate_max=0.001)
+    worker: InferenceWorker[int] = InferenceWorker(process, print, rate_max=0.001)
     worker.start()
     worker.put('s', 1)
     while not seen:
@@ -183,7 +185,7 @@ def test_a_new_rate_holds_for_a_frame_that_waits_already():
 
 
 def test_an_idle_worker_uses_no_processor():
-    worker: Worker[int] = Worker(lambda _: None, print, rate_max=30.0)
+    worker: InferenceWorker[int] = InferenceWorker(lambda _: None, print, rate_max=30.0)
     worker.start()
     before = time.process_time()
     time.sleep(0.5)

@@ -28,9 +28,9 @@ from swarm_consensus.client.values import with_stamp
 from swarm_consensus.decision.types import Decision, Level
 from swarm_consensus.live import server
 from swarm_consensus.live.access import Access
-from swarm_consensus.live.server import HEADERS, PAGE, Dashboard, Settings, plotly_file
+from swarm_consensus.live.server import HEADERS, PAGE, Dashboard, DashboardSettings, plotly_file
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 TOKEN = 'correct horse battery'
 WITH_TOKEN = {'Authorization': f'Bearer {TOKEN}'}
@@ -59,7 +59,7 @@ class MadeUp:
         self.dashboard: Any = None
         self.connected: list[str] = []
 
-    def look(self) -> Snapshot:
+    def look(self) -> SwarmView:
         return self.snapshot
 
     def namespace_of(self, robot: str) -> str:
@@ -77,7 +77,7 @@ class MadeUp:
 def talk(
     question: Callable[[TestClient, MadeUp], Awaitable[None]],
     token: str = TOKEN,
-    settings: Settings = Settings(period_s=0.02),  # noqa: B008
+    settings: DashboardSettings = DashboardSettings(period_s=0.02),  # noqa: B008
 ) -> None:
     """Serve, and let a client talk to it."""
     made_up = MadeUp()

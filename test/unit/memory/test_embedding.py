@@ -9,7 +9,7 @@ import pytest
 
 from swarm_consensus.memory.embedding import Embedder, model_folder
 from swarm_consensus.memory.errors import LanguageModelError
-from swarm_consensus.memory.store import Claim, MemoryStore
+from swarm_consensus.memory.store import ClaimedScore, MemoryStore
 from swarm_consensus.protocols.recall import Memory, Query
 
 MODEL = 'Xenova/all-MiniLM-L6-v2'
@@ -44,7 +44,10 @@ def best(store: MemoryStore, text: str) -> str:
 
 def test_a_score_that_a_text_does_not_have_is_found_out(store: MemoryStore) -> None:
     score = store.search(Query('a greasy spill'), '', 0)[0].score
-    claims = [Claim('honest', TEXTS[2], score, False), Claim('liar', TEXTS[1], score, False)]
+    claims = [
+        ClaimedScore('honest', TEXTS[2], score, False),
+        ClaimedScore('liar', TEXTS[1], score, False),
+    ]
     assert store.overstated('a greasy spill', claims) == ('liar',)
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.memory.sightings import Sighting, Sightings, relations_of
+from swarm_consensus.memory.sightings import ObjectSighting, ObjectSightings, relations_of
 from swarm_consensus.protocols.recall import Relation
 
 SECOND = 10**9
@@ -15,17 +15,19 @@ SECOND = 10**9
 START_S = 1_000
 
 
-def box(seen_s: int, x: float = 1.0, label: str = 'red_box') -> Sighting:
-    return Sighting('object_1', label, (x, 2.0, 0.0), seen_s * SECOND)
+def box(seen_s: int, x: float = 1.0, label: str = 'red_box') -> ObjectSighting:
+    return ObjectSighting('object_1', label, (x, 2.0, 0.0), seen_s * SECOND)
 
 
-def told(sightings: Sightings, seconds: int, *seen: Sighting) -> list[tuple[str, float, int]]:
+def told(
+    sightings: ObjectSightings, seconds: int, *seen: ObjectSighting
+) -> list[tuple[str, float, int]]:
     found = sightings.take(seen, seconds * SECOND, (START_S + seconds) * SECOND)
     return [(each.text, each.place[0], each.time_ns // SECOND - START_S) for each in found]
 
 
 def test_an_object_is_remembered_when_it_appears_moves_changes_and_goes() -> None:
-    robot = Sightings('a')
+    robot = ObjectSightings('a')
     assert told(robot, 1, box(0)) == []
     assert told(robot, 2, box(1)) == [('red box, object_1', 1.0, 1)]
     assert told(robot, 3, box(3, 1.3)) == []
@@ -37,7 +39,7 @@ def test_an_object_is_remembered_when_it_appears_moves_changes_and_goes() -> Non
 
 
 def test_the_last_sight_is_remembered_and_keeps_its_time_when_others_know_better() -> None:
-    robot = Sightings('a')
+    robot = ObjectSightings('a')
     told(robot, 1, box(1))
     assert told(robot, 2, box(2)) == told(robot, 3, box(2)) == []
     assert told(robot, 5, box(2)) == [('red box, object_1', 1.0, 2)]
@@ -48,7 +50,7 @@ def test_the_last_sight_is_remembered_and_keeps_its_time_when_others_know_better
 
 
 def test_an_old_id_leads_to_the_new_one() -> None:
-    robot = Sightings('a')
+    robot = ObjectSightings('a')
     robot.take([box(1)], SECOND, SECOND)
     new, old = robot.take([replace(box(1), id='object_0', aliases=('object_1',))], SECOND, SECOND)
     assert (new.about, new.relations) == ('object_0', (Relation('seen_by', 'a'),))
@@ -67,7 +69,7 @@ def test_an_old_id_leads_to_the_new_one() -> None:
     ],
 )
 def test_relations_follow_from_the_boxes(how: dict[str, Any], names: list[str]) -> None:
-    cart = Sighting('cart', '', (0.0, 0.0, 0.5), size=(1.0, 1.0, 1.0), moves=True)
-    cup = replace(Sighting('cup', '', (0.1, 0.1, 1.1), size=(0.2, 0.2, 0.2)), **how)
+    cart = ObjectSighting('cart', '', (0.0, 0.0, 0.5), size=(1.0, 1.0, 1.0), moves=True)
+    cup = replace(ObjectSighting('cup', '', (0.1, 0.1, 1.1), size=(0.2, 0.2, 0.2)), **how)
     assert relations_of(cup, [cart, cup]) == [Relation(name, 'cart') for name in names]
     assert relations_of(cart, [cart, cup]) == []

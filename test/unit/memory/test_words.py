@@ -19,7 +19,7 @@ from swarm_testing.remembering_team import Team, memory, texts
 from swarm_consensus.memory.sketcher import Sketcher
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import Claim, Query
+from swarm_consensus.protocols.recall import ClaimedScore, Query
 from swarm_consensus.protocols.recall.messages import SCORE
 from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.words import LEGACY, UNICODE, Analyzer, UnicodeAnalyzer
@@ -113,7 +113,9 @@ def test_index_sketch_and_score_check_agree_on_any_text() -> None:
                 (found,) = store.search(query, '', 0)
                 assert found.score == SCORE, ascii(text)
                 assert may_know(sketch, query, dict(word_stems(query.text)), UNICODE), ascii(text)
-                assert not store.overstated(query.text, [Claim('b', text, found.score, True)])
+                assert not store.overstated(
+                    query.text, [ClaimedScore('b', text, found.score, True)]
+                )
 
 
 def test_other_robots_are_asked_and_believed() -> None:
@@ -200,5 +202,5 @@ def test_legacy_scores_and_sketches_are_those_that_release_0_2_expects(release, 
     for text, (found, stems) in zip(questions, release(list(ASKED), 100, questions), strict=True):
         assert scores(store, text, LEGACY) == found
         assert not found or may_know(sketch, Query(text), dict(stems), LEGACY)
-        claims = [Claim('b', note, score, True) for note, score in found.items()]
+        claims = [ClaimedScore('b', note, score, True) for note, score in found.items()]
         assert not store.overstated(text, claims, LEGACY)

@@ -14,22 +14,27 @@ from swarm_consensus.protocols.missions.events import (
     Recorded,
     TimerFired,
 )
-from swarm_consensus.protocols.missions.operations import Begin, Cancel, Forget, Signal
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    Signal,
+)
 from swarm_consensus.runtime.mission_events import MissionsResponse, MissionView
 
 
 def test_each_operation_is_read() -> None:
     request = srv.ChangeMission.Request(mission='m', name='n', payload='{"x":1}')
     for number, expected in (
-        (request.BEGIN, Begin('m', 'n', b'{"x":1}')),
+        (request.BEGIN, BeginMission('m', 'n', b'{"x":1}')),
         (request.SIGNAL, Signal('m', 'n', b'{"x":1}')),
-        (request.CANCEL, Cancel('m', '{"x":1}')),
-        (request.FORGET, Forget('m')),
+        (request.CANCEL, CancelMission('m', '{"x":1}')),
+        (request.FORGET, ForgetMission('m')),
     ):
         request.operation = number
         assert convert.operation_from_request(request) == expected
     request.operation, request.payload = request.BEGIN, ''
-    assert convert.operation_from_request(request) == Begin('m', 'n', b'null')
+    assert convert.operation_from_request(request) == BeginMission('m', 'n', b'null')
     request.payload = '{'
     with pytest.raises(ValueError, match='the input is no JSON'):
         convert.operation_from_request(request)

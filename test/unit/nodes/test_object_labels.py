@@ -15,12 +15,12 @@ from swarm_consensus.msg import ObjectMap
 from swarm_consensus.nodes.object_labels import PERIOD_NS, ObjectLabels
 from swarm_consensus.nodes.object_messages import map_to_serialized
 from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 from swarm_consensus.perception.tracker import Tracks
 
 THING = policy(3, name='thing', labels=('cup', 'jug'))
 SEEN_NS = 10 * PERIOD_NS
-MAP = Objects(
+MAP = LikelyObjects(
     1,
     (Identity(3, (7,)), Identity(4)),
     np.zeros((2, 3)),

@@ -10,9 +10,9 @@ from vision_msgs.msg import Detection3DArray
 from swarm_consensus.msg import Decision, ObjectMap
 from swarm_consensus.nodes.object_messages import detections_to_serialized, map_to_serialized
 from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.matching import Objects
+from swarm_consensus.perception.object_map.matching import LikelyObjects
 
-MAP = Objects(
+MAP = LikelyObjects(
     7_000_005,
     (Identity(3, (12, 17)), Identity(4), Identity(21)),
     np.arange(9.0).reshape(3, 3),

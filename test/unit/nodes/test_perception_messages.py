@@ -21,7 +21,7 @@ from vision_msgs.msg import (
 )
 
 from swarm_consensus.nodes.perception_messages import (
-    Step,
+    StampedTransform,
     Things,
     boxes_to_serialized,
     look_from_serialized,
@@ -179,7 +179,8 @@ def test_transforms_are_read() -> None:
         place(message.transform.rotation, 0.1, 0.2, 0.3, 0.4)
         messages.append(message)
     assert steps_from_serialized(serialize_message(TFMessage(transforms=messages))) == [
-        Step(parent, 'b', 3_000_000_000, (1.0, 2.0, 3.0), (0.1, 0.2, 0.3, 0.4)) for parent in NAMES
+        StampedTransform(parent, 'b', 3_000_000_000, (1.0, 2.0, 3.0), (0.1, 0.2, 0.3, 0.4))
+        for parent in NAMES
     ]
 
 

@@ -7,11 +7,11 @@ import json
 from rclpy.serialization import serialize_message
 
 from swarm_consensus.msg import MapObject, ObjectMap
-from swarm_consensus.nodes.stream_objects import ObjectChanges
+from swarm_consensus.nodes.stream_objects import ObjectRecords
 
 
 def test_an_object_appears_drifts_is_taken_for_another_thing_and_goes():
-    changes = ObjectChanges()
+    changes = ObjectRecords()
 
     def events(*things: tuple[str, float]) -> list[str]:
         objects = [MapObject(id='o', labels=[a], probabilities=[0.9], x=x) for a, x in things]

@@ -11,7 +11,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy, qos_profi
 
 from swarm_consensus.nodes.offered_qos import playback_qos, qos_text
 from swarm_consensus.nodes.stream_player import Player
-from swarm_consensus.protocols.event_log.records import Channel, Page, Record
+from swarm_consensus.protocols.event_log.records import Channel, StreamPage, StreamRecord
 
 LATCHED = QoSProfile(
     depth=1,
@@ -46,13 +46,13 @@ def test_an_invalid_qos_is_refused(text) -> None:
 
 def test_records_of_an_older_release_are_played_with_the_qos_of_the_newest() -> None:
     records = tuple(
-        Record(offset, 1, 1, b'', Channel('/map', 'cdr', 'std_msgs/msg/String', qos=qos))
+        StreamRecord(offset, 1, 1, b'', Channel('/map', 'cdr', 'std_msgs/msg/String', qos=qos))
         for offset, qos in enumerate(['', qos_text([LATCHED])])
     )
     results = SimpleQueue()
 
     def read(_stream, begin, _count, tell, _wait_s):
-        tell(Page(records[begin(SimpleNamespace(start=0, end=2)) :], 2, 2))
+        tell(StreamPage(records[begin(SimpleNamespace(start=0, end=2)) :], 2, 2))
 
     def create_publisher(_kind, _topic, qos):
         results.put(qos)

@@ -7,11 +7,11 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from swarm_consensus.perception.camera import Calibration, Camera
+from swarm_consensus.perception.camera import Camera, CameraCalibration
 from swarm_consensus.perception.errors import PerceptionError
 
 K = (520.0, 0.0, 321.5, 0.0, 515.0, 238.25, 0.0, 0.0, 1.0)
-PLAIN = Calibration(640, 480, 'plumb_bob', (0.0,) * 5, K)
+PLAIN = CameraCalibration(640, 480, 'plumb_bob', (0.0,) * 5, K)
 POINTS = np.array([[0.3, -0.2, 1.0], [-1.2, 0.9, 2.0], [0.0, 0.0, 3.0], [0.9, 0.5, 1.5]])
 RATIONAL = (0.4545, -2.6297, 0.0006, -0.0002, 1.5325, 0.3341, -2.4518, 1.4572)
 

@@ -18,7 +18,7 @@ from swarm_consensus.perception.errors import Problems
 from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.frames import placement, way_of
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import Page, Placement, TrackReport
+from swarm_consensus.perception.object_map.pages import FramePlacement, MapPage, TrackReport
 from swarm_consensus.perception.tracker import SECOND, Tracker, TrackerSettings
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.errors import MalformedError
@@ -87,7 +87,7 @@ def test_a_far_map_equals_the_map_at_the_origin(origin, along_m, tmp_path):
 def test_the_placement_of_a_robot_in_a_far_map_is_not_clipped():
     shift = np.array([691_234.567, 9_334_567.891])
     placed = placement((0, ''), 0, Alignment(0.3, shift, (), 0.1, 0.01))
-    (received,) = decode_page(encode_page(Page(0, frame=1, placed=(placed,)))).placed
+    (received,) = decode_page(encode_page(MapPage(0, frame=1, placed=(placed,)))).placed
     assert np.abs(way_of(received).shift - shift).max() < 1e-3
 
 
@@ -120,9 +120,9 @@ def test_what_no_page_holds_is_counted_and_the_rest_is_shared(field, index, numb
 def pages_at(millimetres):
     """Return a page for each field that holds a coordinate."""
     return [
-        Page(1, ('cone',), (replace(TRACK, position=(0, millimetres, 0)),)),
-        Page(1, pose=(millimetres, 0, 0, 0)),
-        Page(1, frame=1, placed=(Placement(0, '', 0, (0, millimetres), 0, 0, 0),)),
+        MapPage(1, ('cone',), (replace(TRACK, position=(0, millimetres, 0)),)),
+        MapPage(1, pose=(millimetres, 0, 0, 0)),
+        MapPage(1, frame=1, placed=(FramePlacement(0, '', 0, (0, millimetres), 0, 0, 0),)),
     ]
 
 
@@ -155,4 +155,4 @@ def test_the_second_release_writes_the_same_bytes_and_drops_wide_pages(repositor
 def test_a_wide_page_of_kind_1_is_malformed_as_in_older_releases(page):
     assert decode_page(encode_page(page)) == page
     with pytest.raises(MalformedError, match='32 bits'):
-        decode_page(Codec({1: Page}).encode(page))
+        decode_page(Codec({1: MapPage}).encode(page))

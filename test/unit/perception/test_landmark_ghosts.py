@@ -12,17 +12,22 @@ from swarm_testing.odometry_team import Rover
 from swarm_testing.things import LABELS, SECOND, Floats
 
 from swarm_consensus.perception.detections import Detections
-from swarm_consensus.perception.landmark_filter import LandmarkFilter, OdometryError, Step, rotation
+from swarm_consensus.perception.landmark_filter import (
+    LandmarkFilter,
+    OdometryError,
+    OdometryStep,
+    rotation,
+)
 from swarm_consensus.perception.landmark_frames import Frames
 from swarm_consensus.perception.landmark_localization import OdometryLook
-from swarm_consensus.perception.landmark_slam import LandmarkSlam, SlamSettings, View
+from swarm_consensus.perception.landmark_slam import LandmarkSlam, Sector, SlamSettings
 from swarm_consensus.perception.landmark_teammates import TeamPaths
 from swarm_consensus.perception.object_map.alignment import Alignment, AlignmentSettings, Landmarks
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.perception.tracker import Tracks
 
 Things = Sequence[tuple[str, Sequence[float]]]
-BLIND, AHEAD = View(0.0, 0.0), View(0.0, 1.0)
+BLIND, AHEAD = Sector(0.0, 0.0), Sector(0.0, 1.0)
 PLACES = ((1, 2), (-2, 1), (-1, -3), (3, -1), (4, 3), (-4, -1), (0.5, 4.5), (2, -4), (-3.5, 4))
 ROOM: Things = [(LABELS[number % 3], place) for number, place in enumerate(PLACES)]
 
@@ -41,7 +46,7 @@ class Robot:
 
     def see(
         self, things: Things, images: int, score: float = 0.9, error: float = 0.05,
-        view: View = BLIND,
+        view: Sector = BLIND,
     ) -> None:  # fmt: skip
         places = np.array([place for _, place in things], np.float64).reshape(-1, 2)
         for _ in range(images):
@@ -110,9 +115,9 @@ def test_a_label_is_as_certain_as_its_scores_however_often_it_is_repeated() -> N
 
 def test_one_long_step_is_as_uncertain_as_many_short_ones() -> None:
     whole, parts = LandmarkFilter(OdometryError()), LandmarkFilter(OdometryError())
-    whole.move(Step().then(5.0, 0.0, 0.0))
+    whole.move(OdometryStep().then(5.0, 0.0, 0.0))
     for _ in range(50):
-        parts.move(Step().then(0.1, 0.0, 0.0))
+        parts.move(OdometryStep().then(0.1, 0.0, 0.0))
     assert whole.pose_covariance == pytest.approx(parts.pose_covariance, rel=0.05)
 
 
@@ -259,11 +264,11 @@ def test_the_path_of_a_robot_outlasts_its_frame() -> None:
     # The other robot waits at the box, drives to the cup, turns left, and begins a new frame.
     poses = [(1, (0, 0, 0, 0))] * 5 + [(1, (3000, 0, 0, 1571))] * 3 + [(2, (0, 0, 0, 0))]
     for second, (frame, pose) in enumerate(poses):
-        paths.update({'robot_2': Page((1_000 + second) * 1_000_000, pose=pose, frame=frame)}, {})
+        paths.update({'robot_2': MapPage((1_000 + second) * 1_000_000, pose=pose, frame=frame)}, {})
     tracks = robot.tracks()
     assert not paths.among(tracks).any()
     way = Alignment(math.pi / 2.0, np.array([5.0, 0.0]), (), 0.0, 0.0)
-    paths.update({'robot_2': Page(1_009_000_000, pose=(0, 0, 0, 0), frame=2)}, {'robot_2': way})
+    paths.update({'robot_2': MapPage(1_009_000_000, pose=(0, 0, 0, 0), frame=2)}, {'robot_2': way})
     assert paths.among(tracks).tolist() == [True, False]
 
 

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from swarm_testing.odometry_team import OdometryTeam
 
-from swarm_consensus.perception.landmark_frames import Memory
+from swarm_consensus.perception.landmark_frames import SavedLandmarks
 from swarm_consensus.perception.object_map.alignment import Alignment, fitted
 from swarm_consensus.perception.object_map.frames import frame_name
 
@@ -75,7 +75,7 @@ def test_a_robot_alone_knows_the_frame_of_an_earlier_boot() -> None:
     team.go(50.0)
     way = truth_of(team)
     known = team.robots[0].map
-    team.restart(0, Memory(known.frame, known.remembered()))
+    team.restart(0, SavedLandmarks(known.frame, known.remembered()))
     del team.robots[1]
     ids = {each.id for each in known.objects().identities}
     team.go(40.0)

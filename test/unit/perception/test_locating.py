@@ -13,12 +13,12 @@ from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of
 from swarm_consensus.perception.errors import PerceptionError
 from swarm_consensus.perception.locating import (
     KEPT_BYTES_MAX,
-    Boxes,
-    Located,
+    ImageBoxes,
+    LocatedBoxes,
     Locating,
     LocatingSettings,
     Measured,
-    Way,
+    RangeSource,
 )
 from swarm_consensus.perception.rigid import matrix, quaternion
 from swarm_consensus.perception.surfaces import DepthPicture, points_of_scan
@@ -32,7 +32,7 @@ BOX = box_of(VIEW, BARREL)
 STILL = (0.0, 0.0, 0.0, 1.0)
 
 
-def robot(way: Way, **settings: Any) -> Locating:
+def robot(way: RangeSource, **settings: Any) -> Locating:
     """Return a robot that stands at the origin, with a camera and a lidar."""
     locating = Locating(LocatingSettings(way=way, heights={'barrel': 0.52}, **settings))
     mount = tuple(VIEW.pose.translation.tolist())
@@ -43,10 +43,10 @@ def robot(way: Way, **settings: Any) -> Locating:
     return locating
 
 
-def boxes(*corners: Any, stamp_ns: int = NOW, frame: str = 'r/cam') -> Boxes:
+def boxes(*corners: Any, stamp_ns: int = NOW, frame: str = 'r/cam') -> ImageBoxes:
     count = len(corners)
     rows = np.array(corners, float).reshape(-1, 4)
-    return Boxes(frame, stamp_ns, rows, [0.5] * count, ['barrel'] * count)
+    return ImageBoxes(frame, stamp_ns, rows, [0.5] * count, ['barrel'] * count)
 
 
 def depth(stamp_ns: int = NOW, frame: str = 'r/cam', closer_m: float = 0.0) -> Measured:
@@ -71,16 +71,16 @@ def cloud(stamp_ns: int = NOW) -> Measured:
     return Measured('r/laser', stamp_ns, read)
 
 
-MEASUREMENTS = {Way.DEPTH: depth, Way.SCAN: scan, Way.CLOUD: cloud}
+MEASUREMENTS = {RangeSource.DEPTH: depth, RangeSource.SCAN: scan, RangeSource.CLOUD: cloud}
 
 
-def only(found: list[Located]) -> Located:
+def only(found: list[LocatedBoxes]) -> LocatedBoxes:
     (one,) = found
     return one
 
 
-@pytest.mark.parametrize('way', list(Way))
-def test_a_thing_is_found_in_the_frame_of_its_camera(way: Way) -> None:
+@pytest.mark.parametrize('way', list(RangeSource))
+def test_a_thing_is_found_in_the_frame_of_its_camera(way: RangeSource) -> None:
     locating = robot(way)
     if way in MEASUREMENTS:
         locating.measure(MEASUREMENTS[way]())
@@ -102,7 +102,7 @@ def test_a_thing_is_found_in_the_frame_of_its_camera(way: Way) -> None:
 
 
 def test_a_picture_without_things_is_told_too() -> None:
-    locating = robot(Way.DEPTH)
+    locating = robot(RangeSource.DEPTH)
     locating.add(boxes(), NOW)
     assert only(locating.step(NOW)).places == []
 
@@ -111,7 +111,7 @@ def test_a_picture_without_things_is_told_too() -> None:
 
 
 def test_boxes_wait_for_the_depth_of_their_picture() -> None:
-    locating = robot(Way.DEPTH)
+    locating = robot(RangeSource.DEPTH)
     locating.measure(depth(NOW - S // 30, closer_m=1.0))
     locating.add(boxes(BOX), NOW)
     assert locating.step(NOW) == [] and locating.waits
@@ -121,7 +121,7 @@ def test_boxes_wait_for_the_depth_of_their_picture() -> None:
 
 
 def test_without_it_the_nearest_is_taken_if_it_is_near() -> None:
-    locating = robot(Way.DEPTH, wait_s=0.5)
+    locating = robot(RangeSource.DEPTH, wait_s=0.5)
     locating.measure(depth(NOW - S // 30))
     locating.add(boxes(BOX), NOW)
     locating.add(boxes(BOX, BOX, stamp_ns=NOW + S), NOW)
@@ -132,7 +132,7 @@ def test_without_it_the_nearest_is_taken_if_it_is_near() -> None:
 
 
 def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
-    locating, kept = robot(Way.DEPTH), []
+    locating, kept = robot(RangeSource.DEPTH), []
     for number in range(30):
         stamp_ns = NOW + number * S // 30
         locating.measure(depth(stamp_ns))
@@ -146,7 +146,7 @@ def test_depth_pictures_are_let_go_when_those_after_them_were_needed() -> None:
 
 @pytest.mark.parametrize('way', list(MEASUREMENTS))
 @pytest.mark.parametrize('late_ns', [0, S // 2])
-def test_the_data_of_an_image_is_kept_while_the_model_runs(way: Way, late_ns: int) -> None:
+def test_the_data_of_an_image_is_kept_while_the_model_runs(way: RangeSource, late_ns: int) -> None:
     """The model takes a minute, in which the robot drives on and the camera pans."""
     locating, mount = robot(way), tuple(VIEW.pose.translation.tolist())
     locating.expect('r/cam', NOW)
@@ -164,7 +164,7 @@ def test_the_data_of_an_image_is_kept_while_the_model_runs(way: Way, late_ns: in
 
 def raised_robot(**settings: Any) -> Locating:
     """Return a robot whose base_link is 0.15 m above the floor."""
-    locating = robot(Way.GROUND, **settings)
+    locating = robot(RangeSource.GROUND, **settings)
     turn = quaternion(VIEW.pose.rotation)
     locating.transforms.add('r/base_link', 'r/cam', 0, (0.0, 0.0, 0.2), turn, static=True)
     return locating
@@ -191,13 +191,13 @@ def test_the_floor_is_at_base_footprint_or_a_warning_says_what_is_assumed(
 
 
 def test_a_frame_that_the_user_names_needs_no_warning() -> None:
-    locating = robot(Way.GROUND, frame='r/base_link')
+    locating = robot(RangeSource.GROUND, frame='r/base_link')
     assert error_of(locating) < 0.05 and not locating.warning
 
 
 def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
     """The robot turns by 0.3 rad between scan and picture."""
-    locating = robot(Way.SCAN)
+    locating = robot(RangeSource.SCAN)
     half = 0.15
     turned = (0.0, 0.0, math.sin(half), math.cos(half))
     # With the scan it looked 0.3 rad further to the right, where the picture has the barrel ahead.
@@ -220,7 +220,7 @@ def test_a_scan_counts_from_where_the_robot_was_when_it_was_taken() -> None:
 
 
 def test_without_a_camera_info_nothing_is_located_and_that_is_said() -> None:
-    locating = robot(Way.GROUND, wait_s=0.5)
+    locating = robot(RangeSource.GROUND, wait_s=0.5)
     locating.add(boxes(BOX, frame='r/other'), NOW)
     assert locating.step(NOW) == [] and locating.waits
     assert locating.step(NOW + S) == [] and not locating.waits
@@ -229,7 +229,7 @@ def test_without_a_camera_info_nothing_is_located_and_that_is_said() -> None:
 
 
 def test_boxes_that_are_none_are_left_out_and_the_others_are_not() -> None:
-    locating = robot(Way.GROUND)
+    locating = robot(RangeSource.GROUND)
     outside, empty = [600.0, 100.0, 700.0, 300.0], [10.0, 10.0, 10.0, 20.0]
     locating.add(boxes(outside, BOX, empty, [math.nan] * 4), NOW)
     assert len(only(locating.step(NOW)).places) == 1
@@ -247,7 +247,7 @@ def test_boxes_that_are_none_are_left_out_and_the_others_are_not() -> None:
 def test_depth_that_does_not_belong_to_the_picture_is_refused(
     measured: Measured, text: str
 ) -> None:
-    locating = robot(Way.DEPTH)
+    locating = robot(RangeSource.DEPTH)
     locating.transforms.add('r/cam', 'r/depth_cam', 0, (0.05, 0.0, 0.0), STILL, static=True)
     locating.measure(measured)
     locating.add(boxes(BOX, BOX), NOW)
@@ -260,14 +260,14 @@ def test_depth_that_cannot_be_read_is_refused() -> None:
     def read() -> DepthPicture:
         raise PerceptionError('bad_depth', 'a depth picture in bgr8')
 
-    locating = robot(Way.DEPTH)
+    locating = robot(RangeSource.DEPTH)
     locating.measure(Measured('r/cam', NOW, read))
     locating.add(boxes(BOX), NOW)
     assert locating.step(NOW) == [] and locating.problems.counts == {'bad_depth': 1}
 
 
 def test_what_is_cut_off_or_has_no_height_is_no_fault_of_anybody() -> None:
-    locating = robot(Way.SIZE)
+    locating = robot(RangeSource.SIZE)
     locating.add(replace(boxes(BOX, BOX), labels=['barrel', 'cat']), NOW)
     assert only(locating.step(NOW)).labels == ['barrel']
     assert not locating.problems.counts and locating.unseen.counts == {'no_size': 1}

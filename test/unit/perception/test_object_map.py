@@ -15,8 +15,8 @@ from swarm_consensus.perception.object_map.alignment import Alignment
 from swarm_consensus.perception.object_map.association import AssociationSettings, associate, fused
 from swarm_consensus.perception.object_map.estimates import IN_MAP, TeamTracks
 from swarm_consensus.perception.object_map.frames import frame_name, placement
-from swarm_consensus.perception.object_map.matching import Objects
-from swarm_consensus.perception.object_map.pages import Denial, Page, TrackReport
+from swarm_consensus.perception.object_map.matching import LikelyObjects
+from swarm_consensus.perception.object_map.pages import Denial, MapPage, TrackReport
 from swarm_consensus.transport.errors import EncodeError, MalformedError
 
 Thing = tuple[str, NDArray[np.float64]]
@@ -31,11 +31,11 @@ CUP, CHAIR = thing('cup', 1.0, 0.0, 0.5), thing('chair', -2.0, 1.0, 0.5)
 BOWL = thing('bowl', 1.2, 0.0, 0.5)
 
 
-def ids(objects: Objects) -> list[int]:
+def ids(objects: LikelyObjects) -> list[int]:
     return [each.id for each in objects.identities]
 
 
-def assert_same(team: Team) -> Objects:
+def assert_same(team: Team) -> LikelyObjects:
     """Assert that all robots have the same map, and return it."""
     first, *others = [robot.objects() for robot in team.robots]
     for other in others:
@@ -46,7 +46,7 @@ def assert_same(team: Team) -> Objects:
     return first
 
 
-def find(objects: Objects, wanted: Thing, reach: float = 0.15) -> int:
+def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
     """Return the id of the one object that is a thing."""
     label, place = wanted
     found = [
@@ -102,7 +102,7 @@ def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: floa
     tracks = TeamTracks()
     report = TrackReport(1, 0, (0, 0, 0), (0, 0, 0), (0, 0, 0), (), (), 8, (), ())
     for robot in ('a', 'b'):
-        tracks.put(robot, 1, 1, Page(0, (), (report,)))
+        tracks.put(robot, 1, 1, MapPage(0, (), (report,)))
     told = replace(tracks.estimates(), positions=positions, covariances=covariances)
     settings = AssociationSettings()
     found = fused(settings, told, np.zeros(2, np.int64), 1)
@@ -196,7 +196,7 @@ def test_a_robot_that_floods_is_named_and_what_it_sends_is_bounded() -> None:
         team.look([CUP, CHAIR])
     flooded = team.robots[0].map
     now_ns = round(team.time_s * 1e9)
-    page = Page(now_ns // 1000, ('cup',), (TRACK,))
+    page = MapPage(now_ns // 1000, ('cup',), (TRACK,))
     taken = sum(flooded.receive('robot_3', 1, 5, page, now_ns) for _ in range(5_000))
     assert taken < 500
     assert [each.robot for each in flooded.doubts()] == ['robot_3']
@@ -396,18 +396,18 @@ TRACK = TrackReport(
 @pytest.mark.parametrize(
     ('page', 'reason'),
     [
-        (Page(90_000_000, ('cup',), (TRACK,)), 'ahead of this robot'),
-        (Page(0, (), (TRACK,)), 'names a label'),
-        (Page(0, ('cup',), (TRACK, TRACK)), 'twice'),
-        (Page(0, ('cup',), (replace(TRACK, velocity=(1,)),)), 'velocity'),
-        (Page(0, ('cup',), (replace(TRACK, size=(1,)),)), 'size'),
-        (Page(0, ('cup',), (replace(TRACK, skews=(0, 0, 2**31 - 1)),)), 'anywhere'),
-        (Page(0, ('cup',), (replace(TRACK, velocity=(0, 0, 0, 2**31 - 1)),)), 'anywhere'),
-        (Page(0, pose=(1, 2)), 'pose'),
+        (MapPage(90_000_000, ('cup',), (TRACK,)), 'ahead of this robot'),
+        (MapPage(0, (), (TRACK,)), 'names a label'),
+        (MapPage(0, ('cup',), (TRACK, TRACK)), 'twice'),
+        (MapPage(0, ('cup',), (replace(TRACK, velocity=(1,)),)), 'velocity'),
+        (MapPage(0, ('cup',), (replace(TRACK, size=(1,)),)), 'size'),
+        (MapPage(0, ('cup',), (replace(TRACK, skews=(0, 0, 2**31 - 1)),)), 'anywhere'),
+        (MapPage(0, ('cup',), (replace(TRACK, velocity=(0, 0, 0, 2**31 - 1)),)), 'anywhere'),
+        (MapPage(0, pose=(1, 2)), 'pose'),
     ],
 )
 def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
-    page: Page, reason: str
+    page: MapPage, reason: str
 ) -> None:
     team = Team(2)
     for _ in range(3):
@@ -418,7 +418,7 @@ def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
 
 
 def test_what_is_out_of_bounds_does_not_even_leave_or_arrive() -> None:
-    with pytest.raises(EncodeError, match='Page'):
-        PAGES.encode(Page(0, denied=(Denial(0, 0, 0),)))
+    with pytest.raises(EncodeError, match='MapPage'):
+        PAGES.encode(MapPage(0, denied=(Denial(0, 0, 0),)))
     with pytest.raises(MalformedError):
-        PAGES.decode(PAGES.encode(Page(0))[:-1])
+        PAGES.decode(PAGES.encode(MapPage(0))[:-1])

@@ -13,17 +13,17 @@ from swarm_testing.seeds import seeds
 from swarm_testing.things import LABELS, SECOND, NearestNeighbour, Scene, Sensing, best_pairs, gospa
 
 from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.motion import Motion
+from swarm_consensus.perception.motion import MotionModel
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings, Tracks
 
 # Straight on: for scenes in which the test says how things move.
-STRAIGHT = Motion(steady_s=1e9)
+STRAIGHT = MotionModel(steady_s=1e9)
 SURE = 0.9
 
 
 def tracker(lasting: float = 0.0, **settings: float) -> Tracker:
     """Return a tracker that knows whether errors last."""
-    motion = Motion(lasting=lasting, lasting_s=1.0 if lasting else 1e-3)
+    motion = MotionModel(lasting=lasting, lasting_s=1.0 if lasting else 1e-3)
     return Tracker(TrackerSettings(motion=motion, **settings))  # type: ignore[arg-type]
 
 

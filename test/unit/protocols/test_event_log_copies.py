@@ -7,10 +7,10 @@ from random import Random
 import pytest
 
 from swarm_consensus.protocols.event_log import batches
-from swarm_consensus.protocols.event_log.batches import Batch, BatchError
+from swarm_consensus.protocols.event_log.batches import BatchError, RecordBatch
 from swarm_consensus.protocols.event_log.holders import holders
-from swarm_consensus.protocols.event_log.producers import Run
-from swarm_consensus.protocols.event_log.records import Channel, Record
+from swarm_consensus.protocols.event_log.producers import ProducerRun
+from swarm_consensus.protocols.event_log.records import Channel, StreamRecord
 
 ROBOTS = tuple(f'robot_{number}' for number in range(1, 9))
 
@@ -31,14 +31,14 @@ def test_only_what_a_robot_held_moves_when_it_leaves() -> None:
     assert holders('gone', 's', 2, ROBOTS[:1]) == ROBOTS[:1]
 
 
-def batch() -> Batch:
+def batch() -> RecordBatch:
     channels = (Channel('/a', 'json'), Channel('/b', 'cdr', 'std_msgs/msg/String', 'ros2msg', b'x'))
     records = [
-        Record(offset, 5 * offset, 7, b'%d' % offset * 50, channels[offset % 2], f'k{offset}')
+        StreamRecord(offset, 5 * offset, 7, b'%d' % offset * 50, channels[offset % 2], f'k{offset}')
         for offset in (102, 103, 107)
     ]
-    runs = (Run('p', 12, 102, 2),)
-    return Batch(100, 110, tuple(records), runs, (Run('q', 3, 40, 2),))
+    runs = (ProducerRun('p', 12, 102, 2),)
+    return RecordBatch(100, 110, tuple(records), runs, (ProducerRun('q', 3, 40, 2),))
 
 
 def test_a_batch_brings_all_that_is_known_of_its_records() -> None:

@@ -23,7 +23,7 @@ from swarm_consensus.decision.types import Level
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
 from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.crdt import Action, Operation
+from swarm_consensus.protocols.crdt import Action, SharedOperation
 from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
@@ -35,13 +35,13 @@ from swarm_consensus.recording.journal import (
     JournalWriter,
     read_journal,
 )
-from swarm_consensus.recording.recorder import VALUES, Call, Make, RecordedRuntime, file_of
+from swarm_consensus.recording.recorder import VALUES, Make, RecordedCall, RecordedRuntime, file_of
 from swarm_consensus.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.recording.values import ValueFormError, Values
 from swarm_consensus.runtime import events
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Notice, Output
-from swarm_consensus.runtime.former_names import FORMER_NAMES
+from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.shared_events import SharedRequest
 from swarm_consensus.runtime.subject_events import DecisionMade
@@ -164,7 +164,7 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     for robot in swarm.robots:
         swarm.believe(robot, 0.7, 0.2, 0.1)
     swarm.change(leader, Put('k', b'1'))
-    swarm.world.put(leader, SharedRequest(1, Operation(Action.ADD, 's', b'v'), SECOND))
+    swarm.world.put(leader, SharedRequest(1, SharedOperation(Action.ADD, 's', b'v'), SECOND))
     swarm.world.put(leader, WorkerUpdate(Worker(leader, 0.0, 0.0)))
     swarm.world.put(leader, TaskRequest(2, AddTask(Task('t', 1.0, 2.0), 3), '', SECOND))
     swarm.run(3.0)
@@ -420,9 +420,9 @@ def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) 
         return earlier.get(name, name) + bracket + content
 
     def as_before(number: int, message: Any) -> Any:
-        if number and message[0] == Call.STEP:
+        if number and message[0] == RecordedCall.STEP:
             for item in message[4]:
-                item['='] = f'runtime.events:{named(item["="].partition(":")[2])}'
+                item['='] = f'runtime.events:{named(item["="])}'
             message[5] = [named(output) for output in message[5]]
         return message
 
@@ -435,11 +435,19 @@ def test_a_recording_with_earlier_names_of_requests_is_replayed(studio: Studio) 
 
 
 def test_what_requests_contain_is_read_by_earlier_names() -> None:
-    """Their package has another name today."""
+    """Older recordings prefix each name with a module, which may have moved since."""
     blob = Blob(3, b'b' * HASH_BYTES)
     plain = VALUES.plain(blob)
-    assert plain['='] == 'protocols.model_exchange.blobs:Blob'
+    assert plain['='] == 'Blob'
     assert VALUES.value({**plain, '=': 'protocols.parameters.blobs:Blob'}) == blob
+
+
+def test_every_type_name_that_recordings_hold_is_still_known() -> None:
+    """A renamed type needs an entry in FORMER_NAMES, and a new type a line in the list."""
+    listed = Path(__file__).with_name('recorded_types.txt').read_text().split()
+    former = FORMER_NAMES | FORMER_QUALIFIED_NAMES
+    current = {former.get(name, name.rpartition(':')[2]) for name in listed}
+    assert {former.get(name, name) for name in current} == VALUES.types.keys()
 
 
 def test_requests_can_be_imported_by_earlier_names() -> None:

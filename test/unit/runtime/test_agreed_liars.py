@@ -9,7 +9,7 @@ from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar, accusation
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.agreement.messages import Kind, Statement
+from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.events import Misbehaved, Notice
 from swarm_consensus.runtime.wire import MESSAGES
@@ -28,7 +28,7 @@ def swarm_with_liar(**changes: object) -> tuple[AgreedSwarm, Liar]:
 
 def vote(value: int, epoch: int = 1) -> Statement:
     """Return a vote of the last round, of which there is one value only."""
-    return Statement('goal', epoch, False, votes=((Kind.AUX, 1, value, b'\1'),))
+    return Statement('goal', epoch, False, votes=((StatementKind.AUX, 1, value, b'\1'),))
 
 
 def proved(swarm: AgreedSwarm, robot: str) -> list[Misbehaved]:

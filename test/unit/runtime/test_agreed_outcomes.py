@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.agreed_swarm import AgreedSwarm
 from swarm_testing.liar import Liar
 
-from swarm_consensus.decision.ballots import Ballot, Outcome, RequestEnd
+from swarm_consensus.decision.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.decision.types import Status
 from swarm_consensus.runtime.agreed_outcomes import ballot_of, encode_outcome, within_bounds
 from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
@@ -18,13 +18,13 @@ from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
 SURE_OF_CAT = (0.9, 0.05, 0.05)
 
 
-def outcome_with(*request_ids: str, reason: str = '') -> Outcome:
+def outcome_with(*request_ids: str, reason: str = '') -> EpochOutcome:
     """Return an outcome with requests that were refused for a long reason."""
     ends = [
         RequestEnd(f'r{n}', request_id, Status.REFUSED, 'because ' * 20)
         for n, request_id in enumerate(request_ids, start=1)
     ]
-    return Outcome(epoch=3, reason=reason, requests=tuple(ends))
+    return EpochOutcome(epoch=3, reason=reason, requests=tuple(ends))
 
 
 def test_an_outcome_that_fits_travels_whole() -> None:
@@ -42,14 +42,14 @@ def test_the_longest_words_give_way_first(bytes_max: int, kept: tuple[str, ...])
     data = encode_outcome(outcome, bytes_max)
     assert len(data) <= bytes_max
     found = OUTCOMES.decode(data)
-    assert isinstance(found, Outcome)
+    assert isinstance(found, EpochOutcome)
     assert found.request_ids == kept
     assert (found.epoch, found.reason) == (3, 'x' * 90)
 
 
 def test_an_outcome_that_cannot_fit_stops_the_robot_and_is_not_cut() -> None:
     with pytest.raises(AssertionError, match='an outcome of .* bytes, and 10 are allowed'):
-        encode_outcome(Outcome(epoch=1, voters=('r1', 'r2')), 10)
+        encode_outcome(EpochOutcome(epoch=1, voters=('r1', 'r2')), 10)
 
 
 def test_a_ballot_with_too_long_a_value_is_none() -> None:
@@ -60,12 +60,12 @@ def test_a_ballot_with_too_long_a_value_is_none() -> None:
 
 
 def test_a_decision_in_force_stays_where_a_rule_gives_too_long_a_value() -> None:
-    before = Outcome(epoch=1, revision=1, decided_epoch=1, choice='a', voters=('r1',))
+    before = EpochOutcome(epoch=1, revision=1, decided_epoch=1, choice='a', voters=('r1',))
     requests = (
         RequestEnd('r1', 'one', Status.DECIDED),
         RequestEnd('r2', 'two', Status.REFUSED, 'the subject stands at revision 1'),
     )
-    after = Outcome(
+    after = EpochOutcome(
         epoch=2, status=Status.DECIDED, revision=2, decided_epoch=2, value=bytes(9),
         requests=requests,
     )  # fmt: skip

@@ -11,13 +11,13 @@ from swarm_testing.liar import Liar, accusation
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.agreement.broadcast import digest
 from swarm_consensus.protocols.agreement.messages import (
-    Kind,
     OutcomeNotification,
     OutcomeWanted,
     PiecesWanted,
     Standings,
     StandingsWanted,
     Statement,
+    StatementKind,
     Vote,
 )
 from swarm_consensus.runtime.events import Misbehaved
@@ -82,7 +82,7 @@ class Lies:
     def _vote(self) -> Vote:
         random = self._random
         mask = random.randrange(1, 1 << self._robots).to_bytes(1, 'little')
-        return random.choice(list(Kind)), random.randint(1, 4), random.randint(0, 3), mask
+        return random.choice(list(StatementKind)), random.randint(1, 4), random.randint(0, 3), mask
 
 
 @pytest.mark.parametrize(('robots', 'seed'), [(4, 1), (4, 2), (4, 3), (7, 4)])

@@ -12,8 +12,8 @@ from swarm_testing.virtual_swarm import LABELS, Swarm, names, policy
 
 from swarm_consensus.decision.fusion import fuse, spread
 from swarm_consensus.decision.policy import Policy
-from swarm_consensus.decision.types import Contribution, Decision, Level, Status
-from swarm_consensus.protocols.fusion.messages import Item, Items
+from swarm_consensus.decision.types import Decision, Level, RobotEvidence, Status
+from swarm_consensus.protocols.fusion.messages import Items, RelayItem
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.events import FrameArrived
 from swarm_consensus.runtime.evidence_exchange import BODIES, Evidence
@@ -218,13 +218,13 @@ def frame(sender: str, *messages: object, keys: dict[str, Keys] | None = None) -
     return FrameArrived(header, batch, signature)
 
 
-def claim(robot: str, signer: Signer | None = None) -> Item:
+def claim(robot: str, signer: Signer | None = None) -> RelayItem:
     """An item by which a robot says 'fox'."""
     body = BODIES.encode(Evidence(labels_hash(LABELS), (-5.0, -5.0, 0.0), 1.0, 0))
-    item = Item(robot, 2**61, 1, 'animal', body)
+    item = RelayItem(robot, 2**61, 1, 'animal', body)
     if signer is None:
         return item
-    return Item(robot, 2**61, 1, 'animal', body, 0, signer.sign_item(swarm_hash('zoo'), item))
+    return RelayItem(robot, 2**61, 1, 'animal', body, 0, signer.sign_item(swarm_hash('zoo'), item))
 
 
 def test_with_keys_no_robot_can_say_what_another_believes() -> None:
@@ -247,7 +247,7 @@ def test_a_contribution_is_told_by_the_robot_alone_that_has_it() -> None:
     """The older form of evidence has no signature of its own."""
     swarm = Swarm(3, policies=[fused(3)])
     swarm.run(1.0)
-    contribution = Contribution(
+    contribution = RobotEvidence(
         'r3', 2**61, 1, 'animal', labels_hash(LABELS), (-5.0, -5.0, 0.0), 1.0, 0
     )
     swarm.world.put('r1', frame('r2', contribution))
@@ -263,7 +263,7 @@ def test_noise_in_the_place_of_evidence_is_counted() -> None:
     """A body that does not decode is known and not asked for again."""
     swarm = Swarm(2, policies=[fused(2)])
     swarm.run(1.0)
-    swarm.world.put('r1', frame('r2', Items((Item('r2', 2**61, 1, 'animal', b'\xff'),))))
+    swarm.world.put('r1', frame('r2', Items((RelayItem('r2', 2**61, 1, 'animal', b'\xff'),))))
     swarm.run(1.0)
     assert swarm.status('r1').status.evidence_dropped['MALFORMED'] == 1
     assert not swarm.decisions('r1')

@@ -28,7 +28,7 @@ from swarm_consensus.transport.codec import Codec, Unknown
 from swarm_consensus.transport.compression import Expander
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import Frame, FrameCounters
-from swarm_consensus.transport.guard import Guard, Verdict
+from swarm_consensus.transport.guard import FrameVerdict, Guard
 from swarm_consensus.transport.hashes import swarm_hash
 
 
@@ -136,7 +136,7 @@ def test_what_is_new_has_frames_of_its_own_that_the_first_release_drops_unread()
         receipt = first.receive(*frame)
         if KnownFormat in kinds:
             new += 1
-            assert kinds == {KnownFormat} and receipt.verdict is Verdict.NOT_FOR_US
+            assert kinds == {KnownFormat} and receipt.verdict is FrameVerdict.NOT_FOR_US
     assert new and not first.counters.malformed
 
 

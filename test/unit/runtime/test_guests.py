@@ -15,7 +15,12 @@ from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.keyvalue import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import Begin, Cancel, Forget, Signal
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    Signal,
+)
 from swarm_consensus.protocols.tasks import AddTask, CancelTask, Operation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
@@ -71,10 +76,10 @@ def swarm() -> MissionSwarm:
 def test_changes_of_missions_are_refused_at_once(swarm: MissionSwarm) -> None:
     swarm.begin('r1', 'm', 'anywhere', 'nobody')
     for operation in (
-        Begin('g', 'anywhere', b'null'),
+        BeginMission('g', 'anywhere', b'null'),
         Signal('m', 's', b'1'),
-        Cancel('m', 'x'),
-        Forget('m'),
+        CancelMission('m', 'x'),
+        ForgetMission('m'),
     ):
         key = swarm.ask(GUEST, operation)
         swarm.run(0.05)

@@ -11,7 +11,7 @@ from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
 from swarm_consensus.decision.types import Gossip, Level, Status
 from swarm_consensus.protocols.gossip.swim.effects import News
-from swarm_consensus.protocols.gossip.swim.messages import MESSAGE_TYPES, Digest, Roll, State
+from swarm_consensus.protocols.gossip.swim.messages import MESSAGE_TYPES, Digest, MemberState, Roll
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Notice, StatusReport
 from swarm_consensus.runtime.membership_events import MemberChanged
@@ -29,7 +29,7 @@ def told(swarm: Swarm, robot: str, news: News) -> list[str]:
     return [each.robot for each in swarm.outputs(robot, MemberChanged) if each.news is news]
 
 
-def states(swarm: Swarm, robot: str) -> dict[str, State | None]:
+def states(swarm: Swarm, robot: str) -> dict[str, MemberState | None]:
     return {peer.robot: peer.state for peer in swarm.status(robot).status.peers}
 
 
@@ -60,7 +60,7 @@ def test_a_robot_that_dies_is_missed_soon_and_dead_a_little_later() -> None:
     others = [r for r in swarm.robots if r != 'r2']
     assert all('r2' not in swarm.status(r).status.alive for r in others)
     swarm.run(3.0)
-    assert all(states(swarm, r)['r2'] is State.DEAD for r in others)
+    assert all(states(swarm, r)['r2'] is MemberState.DEAD for r in others)
     assert all(told(swarm, r, News.DIED) == ['r2'] for r in others)
     swarm.world.start('r2')
     swarm.run(1.0)
@@ -75,7 +75,7 @@ def test_a_robot_that_leaves_is_missed_at_once_and_never_called_dead() -> None:
     swarm.world.leave('r3')
     swarm.run(0.1)
     for robot in ('r1', 'r2'):
-        assert states(swarm, robot)['r3'] is State.LEFT
+        assert states(swarm, robot)['r3'] is MemberState.LEFT
         assert swarm.status(robot).status.alive == ('r1', 'r2')
     swarm.run(20.0)
     assert not told(swarm, 'r1', News.DIED)
@@ -117,12 +117,12 @@ def test_a_robot_that_hears_nobody_knows_it_as_soon_as_before() -> None:
     swarm.run(2.6)
     assert swarm.status('r1').status.alive == ('r1',)
     # It may be the one that is cut off, so it does not call the others dead yet.
-    assert set(states(swarm, 'r1').values()) == {State.SUSPECT}
+    assert set(states(swarm, 'r1').values()) == {MemberState.SUSPECT}
     swarm.run(3.0)
-    assert states(swarm, 'r2')['r1'] is State.DEAD
+    assert states(swarm, 'r2')['r1'] is MemberState.DEAD
     swarm.world.network.heal()
     swarm.run(2.0)
-    assert all(set(states(swarm, r).values()) == {State.ALIVE} for r in swarm.robots)
+    assert all(set(states(swarm, r).values()) == {MemberState.ALIVE} for r in swarm.robots)
     assert not told(swarm, 'r1', News.DIED)
 
 
@@ -151,7 +151,7 @@ def test_a_robot_that_stalls_calls_nobody_dead_when_it_wakes() -> None:
     swarm.run(2.0)
     swarm.world.stall('r1')
     swarm.run(10.0)
-    assert states(swarm, 'r2')['r1'] is State.DEAD
+    assert states(swarm, 'r2')['r1'] is MemberState.DEAD
     before = len(swarm.outputs('r1', MemberChanged))
     swarm.world.resume('r1')
     swarm.run(0.05)
@@ -159,7 +159,7 @@ def test_a_robot_that_stalls_calls_nobody_dead_when_it_wakes() -> None:
     swarm.run(3.0)
     after = swarm.outputs('r1', MemberChanged)[before:]
     assert [each for each in after if each.news in (News.SUSPECTED, News.DIED)] == []
-    assert states(swarm, 'r2')['r1'] is State.ALIVE
+    assert states(swarm, 'r2')['r1'] is MemberState.ALIVE
 
 
 def test_a_guest_joins_an_open_swarm_and_counts_at_the_level_fused_only() -> None:
@@ -214,12 +214,12 @@ def test_a_guest_that_is_gone_is_forgotten_and_makes_room() -> None:
     swarm.run(1.0)
     swarm.world.leave(GUEST)
     swarm.run(1.0)
-    assert states(swarm, 'r1')[GUEST] is State.LEFT
+    assert states(swarm, 'r1')[GUEST] is MemberState.LEFT
     swarm.run(12.0)
     assert GUEST not in states(swarm, 'r1') and told(swarm, 'r1', News.FORGOTTEN) == [GUEST]
     join(swarm)
     swarm.run(1.0)
-    assert states(swarm, 'r1')[GUEST] is State.ALIVE
+    assert states(swarm, 'r1')[GUEST] is MemberState.ALIVE
 
 
 def test_a_closed_swarm_does_not_hear_guests_nor_of_them() -> None:

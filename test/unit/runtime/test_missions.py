@@ -25,7 +25,7 @@ from swarm_consensus.protocols.missions.events import (
     MissionStatus,
     WorkerChanged,
 )
-from swarm_consensus.protocols.missions.operations import Forget
+from swarm_consensus.protocols.missions.operations import ForgetMission
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.mission_events import (
@@ -103,7 +103,7 @@ def test_a_mission_runs_to_its_end(robots: int) -> None:
     assert len(set(swarm.digests().values())) == 1
     again = swarm.begin('r1', 'm', 'ten_steps')
     assert swarm.taken(again), 'the same request has its first answer'
-    other = swarm.ask(swarm.robots[-1], Forget('m'))
+    other = swarm.ask(swarm.robots[-1], ForgetMission('m'))
     swarm.run(0.5)
     assert swarm.taken(other) and swarm.row('m') is None
 
@@ -392,7 +392,7 @@ def test_a_robot_that_comes_back_by_a_snapshot_goes_on() -> None:
     swarm.world.network.split([[away], [r for r in swarm.robots if r != away]])
     assert swarm.finish('m') is COMPLETED
     rest = next(robot for robot in swarm.robots if robot != away)
-    swarm.ask(rest, Forget('m'))
+    swarm.ask(rest, ForgetMission('m'))
     for number in range(60):
         swarm.signal(rest, 'n', 'other', number)
     swarm.run(2)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.nodes.object_pages import encode_page
-from swarm_consensus.perception.object_map.pages import Page
+from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.runtime.object_events import (
     ObjectPageNotification,
     ObjectPagesUpdate,
@@ -50,7 +50,7 @@ def test_wide_pages_wait_for_their_format_and_the_robot_reports_it() -> None:
     def waiting() -> list[bool]:
         return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
 
-    wide, narrow = encode_page(Page(0, pose=(0, 2**31, 0, 0))), encode_page(Page(0))
+    wide, narrow = encode_page(MapPage(0, pose=(0, 2**31, 0, 0))), encode_page(MapPage(0))
     swarm = Swarm(3, objects=True, own={'r3': {'format_max': 14}})
     swarm.elect()
     swarm.run(8.0)

@@ -8,11 +8,11 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.crdt import Action, Item, Kind, Operation
+from swarm_consensus.protocols.crdt import Action, SharedItem, SharedKind, SharedOperation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice, StatusReport
 from swarm_consensus.runtime.shared_events import (
-    SharedEvent,
+    SharedKeyChange,
     SharedNotification,
     SharedReadRequest,
     SharedReadResponse,
@@ -38,7 +38,7 @@ class SharedSwarm(Swarm):
     ) -> int:
         """Ask a robot for a change; returns the key of the answer."""
         self.count += 1
-        asked = SharedRequest(self.count, Operation(action, key, content, amount), 2 * SECOND)
+        asked = SharedRequest(self.count, SharedOperation(action, key, content, amount), 2 * SECOND)
         self.world.put(robot, asked)
         return self.count
 
@@ -54,12 +54,12 @@ class SharedSwarm(Swarm):
         answer = self.answer(key)
         return answer is not None and answer.status is Status.DECIDED
 
-    def read(self, robot: str, prefix: str = '') -> dict[str, tuple[Item, ...]]:
+    def read(self, robot: str, prefix: str = '') -> dict[str, tuple[SharedItem, ...]]:
         self.count += 1
         self.world.put(robot, SharedReadRequest(self.count, '', prefix, '', 1000))
         answer = self.outputs(robot, SharedReadResponse)[-1]
         assert answer.key == self.count
-        found: dict[str, tuple[Item, ...]] = {}
+        found: dict[str, tuple[SharedItem, ...]] = {}
         for item in answer.items:
             found[item.key] = (*found.get(item.key, ()), item)
         return found
@@ -69,7 +69,7 @@ class SharedSwarm(Swarm):
             key: item.values[0]
             for key, items in self.read(robot).items()
             for item in items
-            if item.kind is Kind.REGISTER
+            if item.kind is SharedKind.REGISTER
         }
 
     def states(self) -> set[bytes]:
@@ -114,14 +114,14 @@ def test_what_one_robot_writes_all_read_in_every_type(swarm: SharedSwarm) -> Non
     swarm.run(0.1)
     for robot in swarm.robots:
         assert swarm.read(robot) == {
-            'count': (Item('count', Kind.COUNTER, (), 3),),
+            'count': (SharedItem('count', SharedKind.COUNTER, (), 3),),
             'map/dock': (
-                Item('map/dock', Kind.REGISTER, (b'east',)),
-                Item('map/dock', Kind.MULTI, (b'm',)),
+                SharedItem('map/dock', SharedKind.REGISTER, (b'east',)),
+                SharedItem('map/dock', SharedKind.MULTI, (b'm',)),
             ),
             'seen': (
-                Item('seen', Kind.GROW_SET, (b'z',)),
-                Item('seen', Kind.ADD_SET, (b'x', b'y')),
+                SharedItem('seen', SharedKind.GROW_SET, (b'z',)),
+                SharedItem('seen', SharedKind.ADD_SET, (b'x', b'y')),
             ),
         }
     assert swarm.read('r1', 'map/').keys() == {'map/dock'}
@@ -269,7 +269,7 @@ def test_a_full_disk_refuses_writes_and_goes_on_when_there_is_room(swarm: Shared
 def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: SharedSwarm) -> None:
     def ask(request_id: str) -> SharedResponse | None:
         swarm.count += 1
-        operation = Operation(Action.INCREMENT, 'count', amount=1)
+        operation = SharedOperation(Action.INCREMENT, 'count', amount=1)
         swarm.world.put('r1', SharedRequest(swarm.count, operation, SECOND, request_id))
         return swarm.answer(swarm.count)
 
@@ -292,16 +292,16 @@ def test_a_request_that_is_repeated_is_done_once_also_after_a_reboot(swarm: Shar
 
 def test_wrong_requests_are_refused_at_once_with_the_reason(swarm: SharedSwarm) -> None:
     for operation, reason in (
-        (Operation(Action.PUT, 'k', bytes(40_000)), 'the value has 40000 bytes'),
-        (Operation(Action.PUT, '', b''), 'the key has 0 characters'),
-        (Operation(Action.ADD, 'k', bytes(2_000)), 'the element has 2000 bytes'),
-        (Operation(Action.INCREMENT, 'k', b'', 2**63), 'the counter would leave'),
+        (SharedOperation(Action.PUT, 'k', bytes(40_000)), 'the value has 40000 bytes'),
+        (SharedOperation(Action.PUT, '', b''), 'the key has 0 characters'),
+        (SharedOperation(Action.ADD, 'k', bytes(2_000)), 'the element has 2000 bytes'),
+        (SharedOperation(Action.INCREMENT, 'k', b'', 2**63), 'the counter would leave'),
     ):
         swarm.count += 1
         swarm.world.put('r1', SharedRequest(swarm.count, operation, SECOND))
         answer = swarm.answer(swarm.count)
         assert answer.status is Status.REFUSED and reason in answer.reason
-    swarm.world.put('r1', SharedRequest(99, Operation(Action.PUT, 'k'), 0))
+    swarm.world.put('r1', SharedRequest(99, SharedOperation(Action.PUT, 'k'), 0))
     assert 'timeout' in swarm.answer(99).reason
     assert swarm.states() == {b'\0' * 8 + b'\xff\xff'}
 
@@ -320,7 +320,7 @@ def test_a_full_state_refuses_new_keys_and_lets_old_ones_change_and_go() -> None
 def test_a_watch_is_told_the_newest_of_each_key_and_one_that_is_slow_never_misses_it(
     swarm: SharedSwarm,
 ) -> None:
-    def told(key: int) -> list[SharedEvent]:
+    def told(key: int) -> list[SharedKeyChange]:
         found = [o for _, _, o in swarm.told if isinstance(o, SharedNotification) and o.key == key]
         return [event for one in found for event in one.events]
 
@@ -333,8 +333,8 @@ def test_a_watch_is_told_the_newest_of_each_key_and_one_that_is_slow_never_misse
     swarm.do('r3', Action.REMOVE, 'a/k')
     swarm.run(0.1)
     assert told(7) == [
-        SharedEvent('a/k', (Item('a/k', Kind.REGISTER, (b'1',)),)),
-        SharedEvent('a/k', ()),
+        SharedKeyChange('a/k', (SharedItem('a/k', SharedKind.REGISTER, (b'1',)),)),
+        SharedKeyChange('a/k', ()),
     ]
     # Nothing is taken: it is told of a thousand, and the rest waits, each key once.
     for number in range(1_500):
@@ -425,7 +425,7 @@ def test_an_increment_that_is_repeated_to_another_robot_counts_once() -> None:
 
     def ask(robot: str, request_id: str) -> None:
         swarm.count += 1
-        operation = Operation(Action.INCREMENT, 'parcels', amount=5)
+        operation = SharedOperation(Action.INCREMENT, 'parcels', amount=5)
         swarm.world.put(robot, SharedRequest(swarm.count, operation, SECOND, request_id))
         assert swarm.done(swarm.count)
 

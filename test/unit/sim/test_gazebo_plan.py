@@ -16,8 +16,8 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.sim.gazebo import floor_plan, installation, sdf
-from swarm_consensus.sim.gazebo.bodies import Bodies
-from swarm_consensus.sim.gazebo.plan import BRIDGE_FILE, WORLD_FILE, Options, prepare
+from swarm_consensus.sim.gazebo.bodies import GazeboBodies
+from swarm_consensus.sim.gazebo.plan import BRIDGE_FILE, WORLD_FILE, GazeboOptions, prepare
 from swarm_consensus.sim.settings import arena_from, with_defaults
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -31,7 +31,9 @@ def swarm_of(text):
 @pytest.fixture
 def plan(tmp_path):
     found = gazebo.require()
-    return lambda text='', **options: prepare(swarm_of(text), found, Options(**options), tmp_path)
+    return lambda text='', **options: prepare(
+        swarm_of(text), found, GazeboOptions(**options), tmp_path
+    )
 
 
 def test_the_section_simulation_gives_the_world_of_sim_node(plan, tmp_path):
@@ -137,7 +139,7 @@ def test_a_diagonal_wall_blocks_only_its_own_strip():
 
 
 def test_localization_pairs_odometry_with_the_true_pose_of_the_same_time():
-    bodies = Bodies()
+    bodies = GazeboBodies()
     bodies.add_truth('a', 1.0, (0.0, 0.0, 3.0))
     bodies.add_odometry('a', 1.5, (7.0, 0.0, 0.0))
     assert bodies.take_pair('a') is None
@@ -147,7 +149,7 @@ def test_localization_pairs_odometry_with_the_true_pose_of_the_same_time():
 
 
 def test_a_missing_or_old_scan_is_not_taken_for_free_space():
-    bodies = Bodies()
+    bodies = GazeboBodies()
     bodies.add_truth('a', 9.0, (0.0, 0.0, 0.0))
     assert not bodies.is_current('a', 9.0)
     for time_s, current in ((5.0, False), (9.0, True)):

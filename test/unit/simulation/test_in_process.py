@@ -13,7 +13,7 @@ from swarm_consensus.nodes.mission_activities import OutcomeUnknown
 from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
 from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import Begin
+from swarm_consensus.protocols.missions.operations import BeginMission
 from swarm_consensus.protocols.tasks import AddTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
@@ -135,7 +135,7 @@ class Told:
         self.rows: list[Any] = []
         swarm.listen(self._hear)
         keys = itertools.count(1)
-        begin = Begin('tour', 'visit', str(rooms).replace("'", '"').encode())
+        begin = BeginMission('tour', 'visit', str(rooms).replace("'", '"').encode())
         swarm.put(robot, MissionRequest(next(keys), begin, 'once', 2 * SECOND))
         swarm.run(0.5)
         swarm.put(robot, MissionWatchRequest(next(keys), 'tour'))

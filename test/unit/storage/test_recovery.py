@@ -14,21 +14,21 @@ from swarm_consensus.storage import (
     MemoryDisk,
     OnDamage,
     Opened,
-    Place,
     SimulatedCrash,
     SqlitePlace,
     StorageDamaged,
     StorageFull,
+    StorageLocation,
     open_recovering,
 )
 from swarm_consensus.storage.database import DATABASE_FILE
 
 
-def start(place: Place, now_ms: int = 0) -> Opened:
+def start(place: StorageLocation, now_ms: int = 0) -> Opened:
     return open_recovering(place, robot='r1', now_ms=now_ms)
 
 
-def written(disk: Place) -> Opened:
+def written(disk: StorageLocation) -> Opened:
     opened = start(disk, 100)
     opened.storage.write(Persist(HardState(3, 'r2'), (Entry(1, 3, EntryKind.NOOP),)))
     opened.storage.close()
@@ -198,7 +198,7 @@ def test_where_no_number_can_be_read_time_takes_its_place(tmp_path: Path) -> Non
     assert opened.incarnation == 1_700_000_000_000
 
 
-def memory_with_a_rotten_record(_: Path) -> Place:
+def memory_with_a_rotten_record(_: Path) -> StorageLocation:
     disk = MemoryDisk()
     written(disk)
     storage = disk.open()
@@ -208,7 +208,7 @@ def memory_with_a_rotten_record(_: Path) -> Place:
     return disk
 
 
-def sqlite_with_a_rotten_record(tmp_path: Path) -> Place:
+def sqlite_with_a_rotten_record(tmp_path: Path) -> StorageLocation:
     place = SqlitePlace(tmp_path / 'r', 'team', 'r1')
     written(place)
     storage = place.open()
@@ -223,7 +223,7 @@ def sqlite_with_a_rotten_record(tmp_path: Path) -> Place:
 
 @pytest.mark.parametrize('make', [memory_with_a_rotten_record, sqlite_with_a_rotten_record])
 def test_a_robot_whose_records_are_damaged_is_told_so_until_it_says_otherwise(
-    tmp_path: Path, make: Callable[[Path], Place]
+    tmp_path: Path, make: Callable[[Path], StorageLocation]
 ) -> None:
     place = make(tmp_path)
     with pytest.raises(StorageDamaged, match="table record.*key 'b'"):

@@ -18,7 +18,7 @@ from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.compression import MARK, WINDOW_BYTES_MAX, Compressor, Expander
 from swarm_consensus.transport.errors import MalformedError, OversizeError
 from swarm_consensus.transport.frame import Frame, FrameCounters, TrafficClass
-from swarm_consensus.transport.guard import Guard, Verdict
+from swarm_consensus.transport.guard import FrameVerdict, Guard
 from swarm_consensus.transport.outbox import Outbox
 from swarm_consensus.transport.signing import Signer, Verifier
 
@@ -188,7 +188,7 @@ def test_a_frame_is_compressed_on_its_way_and_both_sizes_are_counted() -> None:
         box.offer(message)
         box.offer(Data(2), traffic_class=TrafficClass.ELECTION)
     frames = box.flush()
-    assert [guard.receive(*frame).verdict for frame in frames] == [Verdict.ACCEPTED] * 3
+    assert [guard.receive(*frame).verdict for frame in frames] == [FrameVerdict.ACCEPTED] * 3
     count = box.classes[LOG]
     assert count.plain_bytes > 10_000 and count.bytes < 300 and count.frames == 2
     election = box.classes[TrafficClass.ELECTION]
@@ -204,34 +204,39 @@ def test_the_signature_is_of_what_is_on_the_wire() -> None:
     [frame] = box.flush()
     header, batch, signature = frame
     assert batch[0] == MARK and verifier.signed(header, batch, signature)
-    assert receiver(verifier=verifier).receive(*frame).verdict is Verdict.ACCEPTED
+    assert receiver(verifier=verifier).receive(*frame).verdict is FrameVerdict.ACCEPTED
     plain = Frame(header, Expander().expand(batch), signature)
-    assert receiver(verifier=verifier).receive(*plain).verdict is Verdict.FORGED
+    assert receiver(verifier=verifier).receive(*plain).verdict is FrameVerdict.FORGED
     other = zstandard.ZstdCompressor(write_checksum=True).compress(plain.batch)
     assert Expander().expand(other) == plain.batch
-    assert receiver(verifier=verifier).receive(header, other, signature).verdict is Verdict.FORGED
+    assert (
+        receiver(verifier=verifier).receive(header, other, signature).verdict is FrameVerdict.FORGED
+    )
 
 
 def test_the_guard_counts_bombs_as_oversize_and_the_rest_as_malformed() -> None:
     box, guard = sender(), receiver(bytes_max=4_000)
     box.offer(Data(1, bytes(5_000)))
     [(header, batch, _)] = box.flush()
-    assert guard.receive(header, batch).verdict is Verdict.OVERSIZE
-    assert guard.receive(header, batch[:-1]).verdict is Verdict.OVERSIZE
-    assert guard.receive(header, framed(9, block(0, 9, b'no batch.'))).verdict is Verdict.MALFORMED
+    assert guard.receive(header, batch).verdict is FrameVerdict.OVERSIZE
+    assert guard.receive(header, batch[:-1]).verdict is FrameVerdict.OVERSIZE
+    assert (
+        guard.receive(header, framed(9, block(0, 9, b'no batch.'))).verdict
+        is FrameVerdict.MALFORMED
+    )
     # Nothing of them was remembered: the sequence number is still unused.
     assert guard.counters.oversize == 2 and guard.counters.malformed == 1
-    assert guard.receive(header, CODEC.encode_batch([Data(1)])).verdict is Verdict.ACCEPTED
+    assert guard.receive(header, CODEC.encode_batch([Data(1)])).verdict is FrameVerdict.ACCEPTED
 
 
 def test_a_batch_of_the_agreement_is_never_taken_compressed() -> None:
     box, guard = sender(), receiver()
     box.offer(Data(1, bytes(2_000)))
     [(header, batch, _)] = box.flush()
-    assert guard.receive(header, batch).verdict is Verdict.ACCEPTED
+    assert guard.receive(header, batch).verdict is FrameVerdict.ACCEPTED
     of_agreement = [header.version, AGREEMENT, header.swarm, header.sender, '', 5, 6, 9]
     receipt = guard.receive(type(header)(*of_agreement), batch)
-    assert receipt.verdict is Verdict.MALFORMED and 'never compressed' in receipt.reason
+    assert receipt.verdict is FrameVerdict.MALFORMED and 'never compressed' in receipt.reason
 
 
 def test_garbage_in_our_own_name_is_told_apart_from_claims() -> None:
@@ -240,7 +245,7 @@ def test_garbage_in_our_own_name_is_told_apart_from_claims() -> None:
     [(header, batch, _)] = box.flush()
     assert guard.receive(header, batch).claims == (Data(1, bytes(5_000)),)
     assert guard.receive(header, batch[:-2]).claims == ()
-    assert guard.receive(header, framed(10**9, b'')).verdict is Verdict.IMPOSTOR
+    assert guard.receive(header, framed(10**9, b'')).verdict is FrameVerdict.IMPOSTOR
 
 
 def test_under_a_budget_frames_are_filled_by_what_is_left_of_them() -> None:

@@ -12,7 +12,7 @@ import pytest
 
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.frame import VERSION, FrameCounters, FrameHeader, TrafficClass
-from swarm_consensus.transport.guard import Contact, Guard, Receipt, Verdict
+from swarm_consensus.transport.guard import Contact, FrameVerdict, Guard, Receipt
 from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.signing import Signer, Verifier
 from swarm_consensus.transport.window import WINDOW
@@ -59,7 +59,9 @@ def test_a_good_frame_is_accepted_with_its_sender() -> None:
     data = batch('a', 'b')
     receipt = g.receive(header(), data)
     messages = Note('a'), Note('b')
-    assert receipt == Receipt(Verdict.ACCEPTED, 'r2', messages, Contact.FIRST, incarnation=1000)
+    assert receipt == Receipt(
+        FrameVerdict.ACCEPTED, 'r2', messages, Contact.FIRST, incarnation=1000
+    )
     assert g.receive(header(sequence=2), data).contact is Contact.SAME
     assert counts(g.counters) == {'accepted': 2}
     assert g.counters.received_bytes == 2 * len(data)
@@ -69,29 +71,35 @@ def test_a_good_frame_is_accepted_with_its_sender() -> None:
 @pytest.mark.parametrize(
     ('changes', 'data', 'verdict'),
     [
-        ({'version': VERSION + 1}, batch('a'), Verdict.FOREIGN),
-        ({'version': 0}, batch('a'), Verdict.FOREIGN),
-        ({'swarm': SWARM + 1}, batch('a'), Verdict.FOREIGN),
-        ({'sender': 'r1'}, batch('a'), Verdict.IMPOSTOR),
-        ({'sender': 'r9'}, batch('a'), Verdict.STRANGER),
-        ({'sender': ''}, batch('a'), Verdict.STRANGER),
-        ({'sender': 'r2\0'}, batch('a'), Verdict.STRANGER),
-        ({'sender': '\ud800' * 10_000}, batch('a'), Verdict.STRANGER),
-        ({}, bytes(BYTES_MAX + 1), Verdict.OVERSIZE),
-        ({'traffic_class': TrafficClass.AGREEMENT}, bytes(BYTES_MAX // 3 + 1), Verdict.OVERSIZE),
-        ({'traffic_class': TrafficClass.AGREEMENT}, bytes(BYTES_MAX // 3), Verdict.MALFORMED),
-        ({'to': 'r3'}, batch('a'), Verdict.NOT_FOR_US),
-        ({'to': 'nobody\0\ud800'}, batch('a'), Verdict.NOT_FOR_US),
-        ({'traffic_class': 5}, batch('a'), Verdict.MALFORMED),
-        ({'traffic_class': -1}, batch('a'), Verdict.MALFORMED),
-        ({'sequence': 0}, batch('a'), Verdict.MALFORMED),
-        ({}, b'', Verdict.MALFORMED),
-        ({}, b'\xff' * 20, Verdict.MALFORMED),
-        ({}, batch('a')[:-1], Verdict.MALFORMED),
-        ({}, b'\xdd\xff\xff\xff\xff', Verdict.MALFORMED),
+        ({'version': VERSION + 1}, batch('a'), FrameVerdict.FOREIGN),
+        ({'version': 0}, batch('a'), FrameVerdict.FOREIGN),
+        ({'swarm': SWARM + 1}, batch('a'), FrameVerdict.FOREIGN),
+        ({'sender': 'r1'}, batch('a'), FrameVerdict.IMPOSTOR),
+        ({'sender': 'r9'}, batch('a'), FrameVerdict.STRANGER),
+        ({'sender': ''}, batch('a'), FrameVerdict.STRANGER),
+        ({'sender': 'r2\0'}, batch('a'), FrameVerdict.STRANGER),
+        ({'sender': '\ud800' * 10_000}, batch('a'), FrameVerdict.STRANGER),
+        ({}, bytes(BYTES_MAX + 1), FrameVerdict.OVERSIZE),
+        (
+            {'traffic_class': TrafficClass.AGREEMENT},
+            bytes(BYTES_MAX // 3 + 1),
+            FrameVerdict.OVERSIZE,
+        ),
+        ({'traffic_class': TrafficClass.AGREEMENT}, bytes(BYTES_MAX // 3), FrameVerdict.MALFORMED),
+        ({'to': 'r3'}, batch('a'), FrameVerdict.NOT_FOR_US),
+        ({'to': 'nobody\0\ud800'}, batch('a'), FrameVerdict.NOT_FOR_US),
+        ({'traffic_class': 5}, batch('a'), FrameVerdict.MALFORMED),
+        ({'traffic_class': -1}, batch('a'), FrameVerdict.MALFORMED),
+        ({'sequence': 0}, batch('a'), FrameVerdict.MALFORMED),
+        ({}, b'', FrameVerdict.MALFORMED),
+        ({}, b'\xff' * 20, FrameVerdict.MALFORMED),
+        ({}, batch('a')[:-1], FrameVerdict.MALFORMED),
+        ({}, b'\xdd\xff\xff\xff\xff', FrameVerdict.MALFORMED),
     ],
 )
-def test_each_fault_has_its_counter(changes: dict[str, Any], data: bytes, verdict: Verdict) -> None:
+def test_each_fault_has_its_counter(
+    changes: dict[str, Any], data: bytes, verdict: FrameVerdict
+) -> None:
     g = guard()
     receipt = g.receive(header(**changes), data)
     assert (receipt.verdict, receipt.sender, receipt.messages) == (verdict, '', ())
@@ -103,7 +111,7 @@ def test_each_fault_has_its_counter(changes: dict[str, Any], data: bytes, verdic
 
 def test_own_frames_that_come_back_are_not_counted() -> None:
     g = guard()
-    assert g.receive(header(sender='r1', nonce=OWN_NONCE), b'\xff').verdict is Verdict.OWN
+    assert g.receive(header(sender='r1', nonce=OWN_NONCE), b'\xff').verdict is FrameVerdict.OWN
     assert g.counters == FrameCounters()
 
 
@@ -114,7 +122,7 @@ def test_an_impostor_s_words_are_kept_apart() -> None:
     assert g.receive(header(sender='r1', nonce=5), batch('me')).claims == (Note('me'),)
     for garbage in (b'\xff', bytes(BYTES_MAX + 1)):
         receipt = g.receive(header(sender='r1', nonce=5), garbage)
-        assert receipt.verdict is Verdict.IMPOSTOR and receipt.claims == ()
+        assert receipt.verdict is FrameVerdict.IMPOSTOR and receipt.claims == ()
     assert counts(g.counters) == {'impostor': 4}
 
 
@@ -135,9 +143,9 @@ def test_a_frame_is_accepted_once_in_any_order_with_gaps() -> None:
     rng = random.Random(seed)
     sequences = rng.sample(range(1, 900), 300)
     for sequence in sequences:
-        assert g.receive(header(sequence=sequence), batch('a')).verdict is Verdict.ACCEPTED
+        assert g.receive(header(sequence=sequence), batch('a')).verdict is FrameVerdict.ACCEPTED
     for sequence in sequences:
-        assert g.receive(header(sequence=sequence), batch('a')).verdict is Verdict.REPLAYED
+        assert g.receive(header(sequence=sequence), batch('a')).verdict is FrameVerdict.REPLAYED
     assert counts(g.counters) == {'accepted': 300, 'replayed': 300}
 
 
@@ -146,8 +154,8 @@ def test_a_slow_class_is_not_pushed_out_by_a_fast_one() -> None:
     for sequence in range(2, 3 * WINDOW):
         g.receive(header(sequence=sequence, traffic_class=TrafficClass.ELECTION), batch())
     late = header(sequence=1, traffic_class=TrafficClass.BULK)
-    assert g.receive(late, batch('chunk')).verdict is Verdict.ACCEPTED
-    assert g.receive(late, batch('chunk')).verdict is Verdict.REPLAYED
+    assert g.receive(late, batch('chunk')).verdict is FrameVerdict.ACCEPTED
+    assert g.receive(late, batch('chunk')).verdict is FrameVerdict.REPLAYED
 
 
 def test_a_reboot_is_noted_and_the_older_boot_is_over() -> None:
@@ -155,7 +163,7 @@ def test_a_reboot_is_noted_and_the_older_boot_is_over() -> None:
     g.receive(header(sequence=500), batch('a'))
     receipt = g.receive(header(incarnation=1001, nonce=223, sequence=1), batch('b'))
     assert receipt.contact is Contact.REBOOTED and receipt.messages == (Note('b'),)
-    assert g.receive(header(sequence=501), batch('a')).verdict is Verdict.REPLAYED
+    assert g.receive(header(sequence=501), batch('a')).verdict is FrameVerdict.REPLAYED
     assert g.receive(header(incarnation=1001, nonce=223, sequence=2), batch('b')).contact is (
         Contact.SAME
     )
@@ -165,7 +173,7 @@ def test_a_reboot_is_noted_and_the_older_boot_is_over() -> None:
 def test_one_boot_has_one_nonce() -> None:
     g = guard()
     g.receive(header(), batch('a'))
-    assert g.receive(header(nonce=9, sequence=2), batch('a')).verdict is Verdict.REPLAYED
+    assert g.receive(header(nonce=9, sequence=2), batch('a')).verdict is FrameVerdict.REPLAYED
 
 
 @pytest.mark.parametrize(
@@ -181,7 +189,7 @@ def test_garbage_cannot_lock_the_true_sender_out(forged: dict[str, int], garbage
     g = guard()
     g.receive(header(), batch('a'))
     g.receive(header(**forged), garbage)
-    assert g.receive(header(sequence=2), batch('b')).verdict is Verdict.ACCEPTED
+    assert g.receive(header(sequence=2), batch('b')).verdict is FrameVerdict.ACCEPTED
     assert g.incarnation('r2') == 1000
 
 
@@ -189,10 +197,10 @@ def test_a_robot_that_left_and_returns_cannot_be_replayed() -> None:
     g = guard()
     g.receive(header(), batch('a'))
     g.set_robots(['r1', 'r3'])
-    assert g.receive(header(sequence=2), batch('a')).verdict is Verdict.STRANGER
+    assert g.receive(header(sequence=2), batch('a')).verdict is FrameVerdict.STRANGER
     g.set_robots(ROBOTS)
-    assert g.receive(header(), batch('a')).verdict is Verdict.REPLAYED
-    assert g.receive(header(sequence=2), batch('a')).verdict is Verdict.ACCEPTED
+    assert g.receive(header(), batch('a')).verdict is FrameVerdict.REPLAYED
+    assert g.receive(header(sequence=2), batch('a')).verdict is FrameVerdict.ACCEPTED
 
 
 uint64 = st.integers(0, 2**64 - 1) | st.integers(0, 5)
@@ -222,8 +230,8 @@ def test_whatever_comes_the_counters_add_up(frames: list[tuple[FrameHeader, byte
     accepted = set()
     for head, data in frames:
         receipt = g.receive(head, data)
-        own += receipt.verdict is Verdict.OWN
-        if receipt.verdict is Verdict.ACCEPTED:
+        own += receipt.verdict is FrameVerdict.OWN
+        if receipt.verdict is FrameVerdict.ACCEPTED:
             key = (head.sender, head.incarnation, head.traffic_class, head.sequence)
             assert key not in accepted
             accepted.add(key)
@@ -247,35 +255,35 @@ BATCH = CODEC.encode_batch([Note('hello')])
 def test_guests_are_heard_where_there_is_room_for_them() -> None:
     it = open_guard(2)
     for name in ('g1', 'g2'):
-        assert it.receive(header(sender=name), BATCH).verdict is Verdict.ACCEPTED
-    assert it.receive(header(sender='g3'), BATCH).verdict is Verdict.STRANGER
+        assert it.receive(header(sender=name), BATCH).verdict is FrameVerdict.ACCEPTED
+    assert it.receive(header(sender='g3'), BATCH).verdict is FrameVerdict.STRANGER
     # Those of the swarm need no room, and who is known keeps its own.
-    assert it.receive(header(sender='r3'), BATCH).verdict is Verdict.ACCEPTED
-    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is Verdict.ACCEPTED
-    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is Verdict.REPLAYED
+    assert it.receive(header(sender='r3'), BATCH).verdict is FrameVerdict.ACCEPTED
+    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.ACCEPTED
+    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.REPLAYED
     it.forget('g2')
-    assert it.receive(header(sender='g3'), BATCH).verdict is Verdict.ACCEPTED
+    assert it.receive(header(sender='g3'), BATCH).verdict is FrameVerdict.ACCEPTED
     # What was seen of a robot of the swarm stays.
     it.forget('r3')
-    assert it.receive(header(sender='r3'), BATCH).verdict is Verdict.REPLAYED
+    assert it.receive(header(sender='r3'), BATCH).verdict is FrameVerdict.REPLAYED
 
 
 def test_garbage_takes_no_room_of_guests() -> None:
     it = open_guard(1)
     for number in range(50):
-        assert it.receive(header(sender=f'g{number}'), b'garbage').verdict is Verdict.MALFORMED
-    assert it.receive(header(sender='g1'), BATCH).verdict is Verdict.ACCEPTED
+        assert it.receive(header(sender=f'g{number}'), b'garbage').verdict is FrameVerdict.MALFORMED
+    assert it.receive(header(sender='g1'), BATCH).verdict is FrameVerdict.ACCEPTED
 
 
 @pytest.mark.parametrize('name', ['', 'x' * 257])
 def test_a_guest_has_a_name(name: str) -> None:
-    assert open_guard(9).receive(header(sender=name), BATCH).verdict is Verdict.STRANGER
+    assert open_guard(9).receive(header(sender=name), BATCH).verdict is FrameVerdict.STRANGER
 
 
 def test_a_guest_has_a_key_where_the_swarm_has_keys() -> None:
     signer = Signer(bytes(32))
     it = open_guard(9, Verifier({'g1': signer.public_key}))
     head = header(sender='g1')
-    assert it.receive(head, BATCH, signer.sign(head, BATCH)).verdict is Verdict.ACCEPTED
-    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is Verdict.FORGED
-    assert it.receive(header(sender='g2'), BATCH).verdict is Verdict.STRANGER
+    assert it.receive(head, BATCH, signer.sign(head, BATCH)).verdict is FrameVerdict.ACCEPTED
+    assert it.receive(header(sender='g1', sequence=2), BATCH).verdict is FrameVerdict.FORGED
+    assert it.receive(header(sender='g2'), BATCH).verdict is FrameVerdict.STRANGER

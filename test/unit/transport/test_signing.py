@@ -20,7 +20,7 @@ from swarm_consensus.transport.frame import (
     TrafficClass,
 )
 from swarm_consensus.transport.framer import Framer
-from swarm_consensus.transport.guard import Contact, Guard, Verdict
+from swarm_consensus.transport.guard import Contact, FrameVerdict, Guard
 from swarm_consensus.transport.hashes import swarm_hash
 from swarm_consensus.transport.outbox import Outbox
 from swarm_consensus.transport.signing import (
@@ -80,18 +80,18 @@ def test_what_the_outbox_signs_the_guard_accepts_and_hands_on_as_a_witness() -> 
     assert len(frames) == len(TrafficClass)
     for sent in frames:
         receipt = g.receive(*sent)
-        assert receipt.verdict is Verdict.ACCEPTED and receipt.frame == sent
+        assert receipt.verdict is FrameVerdict.ACCEPTED and receipt.frame == sent
         assert VERIFIER.holds(SignedFrame.of(receipt.frame))
     assert counts(g.counters) == {'accepted': len(frames)}
 
 
 # Each field of the header, and whether a cheaper check already drops a frame in which it is wrong.
 CHEAPER = {
-    'version': Verdict.FOREIGN,
-    'swarm': Verdict.FOREIGN,
-    'sender': Verdict.STRANGER,
-    'to': Verdict.NOT_FOR_US,
-    'traffic_class': Verdict.MALFORMED,
+    'version': FrameVerdict.FOREIGN,
+    'swarm': FrameVerdict.FOREIGN,
+    'sender': FrameVerdict.STRANGER,
+    'to': FrameVerdict.NOT_FOR_US,
+    'traffic_class': FrameVerdict.MALFORMED,
 }
 numbers = ('version', 'traffic_class', 'swarm', 'incarnation', 'nonce', 'sequence')
 BITS = {'version': 8, 'traffic_class': 8}
@@ -121,7 +121,7 @@ def test_a_flipped_bit_anywhere_is_never_believed(data: st.DataObject) -> None:
     assert not VERIFIER.signed(header, batch, signature)
     g = guard()
     verdict = g.receive(header, batch, signature).verdict
-    assert verdict is Verdict.FORGED or verdict is CHEAPER.get(part)
+    assert verdict is FrameVerdict.FORGED or verdict is CHEAPER.get(part)
     assert counts(g.counters) == {verdict.value: 1}
     assert g.incarnation('r2') is None
     assert g.receive(*sent).contact is Contact.FIRST
@@ -133,17 +133,17 @@ def test_a_flipped_bit_anywhere_is_never_believed(data: st.DataObject) -> None:
 def test_a_frame_with_no_signature_or_a_wrong_one_is_forged(signature: bytes) -> None:
     g = guard()
     header, batch, _ = frame()
-    assert g.receive(header, batch, signature).verdict is Verdict.FORGED
+    assert g.receive(header, batch, signature).verdict is FrameVerdict.FORGED
     assert counts(g.counters) == {'forged': 1}
 
 
 def test_nobody_signs_for_another() -> None:
     g = guard()
-    assert g.receive(*frame(by='r3')).verdict is Verdict.FORGED
+    assert g.receive(*frame(by='r3')).verdict is FrameVerdict.FORGED
     # Of r4 no key is known.
-    assert g.receive(*frame(sender='r4', by='r3')).verdict is Verdict.FORGED
+    assert g.receive(*frame(sender='r4', by='r3')).verdict is FrameVerdict.FORGED
     assert counts(g.counters) == {'forged': 2}
-    assert g.receive(*frame()).verdict is Verdict.ACCEPTED
+    assert g.receive(*frame()).verdict is FrameVerdict.ACCEPTED
 
 
 forged_numbers = st.integers(0, 2**64 - 1) | st.just(2**64 - 1)
@@ -178,31 +178,31 @@ def test_whatever_is_forged_moves_no_window_and_no_incarnation(frames: list[Fram
     g = guard()
     honest = {robot: frame(sender=robot, sequence=500) for robot in ('r2', 'r3')}
     for sent in honest.values():
-        assert g.receive(*sent).verdict is Verdict.ACCEPTED
+        assert g.receive(*sent).verdict is FrameVerdict.ACCEPTED
     for forged in frames:
         receipt = g.receive(*forged)
         assert receipt.messages == receipt.claims == () and receipt.frame is None
-        if receipt.verdict is Verdict.NOT_FOR_US:
+        if receipt.verdict is FrameVerdict.NOT_FOR_US:
             assert not receipt.vouched
         else:
-            assert receipt.verdict in (Verdict.FORGED, Verdict.REPLAYED, Verdict.OWN)
+            assert receipt.verdict in (FrameVerdict.FORGED, FrameVerdict.REPLAYED, FrameVerdict.OWN)
     for robot, sent in honest.items():
         assert g.incarnation(robot) == 1000
-        assert g.receive(*sent).verdict is Verdict.REPLAYED
+        assert g.receive(*sent).verdict is FrameVerdict.REPLAYED
         later = frame(sender=robot, sequence=501)
-        assert g.receive(*later).verdict is Verdict.ACCEPTED
+        assert g.receive(*later).verdict is FrameVerdict.ACCEPTED
     assert g.incarnation('r4') is None
 
 
 def test_under_our_name_only_who_has_our_key_is_heard() -> None:
     g = guard()
     later = {'sender': 'r1', 'nonce': 5, 'incarnation': 2**64 - 1, 'sequence': 2**64 - 1}
-    assert g.receive(*frame(by='r2', **later)).verdict is Verdict.FORGED
+    assert g.receive(*frame(by='r2', **later)).verdict is FrameVerdict.FORGED
     header, batch, signature = frame('me', **later)
-    assert g.receive(header, batch).verdict is Verdict.FORGED
-    assert g.receive(header, bytes(BYTES_MAX + 1), signature).verdict is Verdict.OVERSIZE
+    assert g.receive(header, batch).verdict is FrameVerdict.FORGED
+    assert g.receive(header, bytes(BYTES_MAX + 1), signature).verdict is FrameVerdict.OVERSIZE
     namesake = g.receive(header, batch, signature)
-    assert (namesake.verdict, namesake.claims) == (Verdict.IMPOSTOR, (Note('me'),))
+    assert (namesake.verdict, namesake.claims) == (FrameVerdict.IMPOSTOR, (Note('me'),))
     assert counts(g.counters) == {'forged': 2, 'oversize': 1, 'impostor': 1}
 
 
@@ -210,9 +210,9 @@ def test_of_a_frame_for_another_only_a_signed_probe_is_believed() -> None:
     g = guard()
     assert not g.receive(*frame(to='r3')).vouched
     probe = g.receive(*frame(to='r2'))
-    assert probe.verdict is Verdict.NOT_FOR_US and probe.vouched
-    assert g.receive(*frame(to='r2', by='r3')).verdict is Verdict.FORGED
-    assert g.receive(*frame(sender='r4', to='r4', by='r3')).verdict is Verdict.FORGED
+    assert probe.verdict is FrameVerdict.NOT_FOR_US and probe.vouched
+    assert g.receive(*frame(to='r2', by='r3')).verdict is FrameVerdict.FORGED
+    assert g.receive(*frame(sender='r4', to='r4', by='r3')).verdict is FrameVerdict.FORGED
     assert counts(g.counters) == {'not_for_us': 2, 'forged': 2}
 
 
@@ -220,7 +220,7 @@ def test_what_a_robot_signs_and_does_not_decode_is_malformed_and_leaves_no_trace
     g = guard()
     header = replace(frame().header, incarnation=2**64 - 1)
     receipt = g.receive(header, b'\xff', SIGNERS['r2'].sign(header, b'\xff'))
-    assert receipt.verdict is Verdict.MALFORMED
+    assert receipt.verdict is FrameVerdict.MALFORMED
     assert g.receive(*frame()).contact is Contact.FIRST
 
 
@@ -229,7 +229,7 @@ def test_without_keys_signatures_are_not_looked_at() -> None:
         robot='r1', nonce=OWN_NONCE, swarm=SWARM, robots=ROBOTS, codec=CODEC,
         frame_bytes_max=BYTES_MAX, counters=FrameCounters(),
     )  # fmt: skip
-    assert g.receive(*frame(by='r3')).verdict is Verdict.ACCEPTED
+    assert g.receive(*frame(by='r3')).verdict is FrameVerdict.ACCEPTED
     assert g.receive(*frame(by='r3', to='r3')).vouched
 
 
@@ -346,6 +346,6 @@ def test_a_batch_in_pieces_is_a_witness_but_cannot_be_replayed_as_a_frame() -> N
     receipt = guard().assembled(carrier, whole)
     assert receipt.messages == (Note('large'),)
     assert VERIFIER.signed(*receipt.frame)
-    assert guard().receive(*receipt.frame).verdict is Verdict.MALFORMED
+    assert guard().receive(*receipt.frame).verdict is FrameVerdict.MALFORMED
     with pytest.raises(MalformedError, match='signature'):
         guard().assembled(carrier, whole.replace(b'large', b'small'))

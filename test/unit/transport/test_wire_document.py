@@ -8,7 +8,7 @@ from pathlib import Path
 import re
 
 from swarm_consensus.protocols.agreement.coin import coin_name
-from swarm_consensus.protocols.fusion.messages import Item
+from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.protocols.missions.events import COMMANDS, FACTS
 from swarm_consensus.protocols.missions.operations import OPERATIONS
 from swarm_consensus.protocols.raft import AppendEntries, Entry, EntryKind
@@ -112,7 +112,7 @@ def test_the_examples_of_signatures_are_what_a_robot_signs(repository: Path) -> 
         expected += [signed_bytes(header, batch), signer.sign(header, batch)]
     labels = labels_hash(('stop', 'yield', 'go'))
     body = BODIES.encode(Evidence(labels, (0.0, -2.5, -7.0), 1.0, 40_000))
-    item = Item('küche', 1_700_000_000_000, 3, 'sign', body)
+    item = RelayItem('küche', 1_700_000_000_000, 3, 'sign', body)
     team = swarm_hash('team')
     expected += [signed_item_bytes(team, item), signer.sign_item(team, item)]
     assert hex_blocks(repository, 'Signatures') == expected

@@ -8,7 +8,7 @@ from random import Random
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.views.links import links, parts
-from swarm_consensus.views.values import Hearing, Link
+from swarm_consensus.views.values import LinkDirection, LinkView
 
 ROBOTS = ('a', 'b', 'c', 'd')
 
@@ -16,16 +16,16 @@ ROBOTS = ('a', 'b', 'c', 'd')
 def test_a_link_is_what_both_ends_say() -> None:
     hears = {'a': {'b', 'c'}, 'b': {'a'}, 'c': set()}
     assert links(('a', 'b', 'c'), hears) == (
-        Link('a', 'b', Hearing.BOTH),
-        Link('a', 'c', Hearing.ONE_WAY),
-        Link('b', 'c', Hearing.NONE),
+        LinkView('a', 'b', LinkDirection.BOTH),
+        LinkView('a', 'c', LinkDirection.ONE_WAY),
+        LinkView('b', 'c', LinkDirection.NONE),
     )
 
 
 def test_of_a_silent_robot_what_others_hear_counts_and_between_two_nothing_is_known() -> None:
     found = links(ROBOTS, {'a': {'b', 'c'}, 'b': {'a'}})
-    assert Link('a', 'c', Hearing.BOTH) in found
-    assert Link('b', 'c', Hearing.NONE) in found
+    assert LinkView('a', 'c', LinkDirection.BOTH) in found
+    assert LinkView('b', 'c', LinkDirection.NONE) in found
     assert not [link for link in found if (link.first, link.second) == ('c', 'd')]
 
 

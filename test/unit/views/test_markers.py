@@ -27,15 +27,15 @@ from swarm_consensus.views.markers import (
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
 from swarm_consensus.views.values import (
-    Answer,
     BeliefRow,
-    Hearing,
-    Link,
+    LinkDirection,
+    LinkView,
     ObjectLine,
-    Snapshot,
-    Subject,
+    RobotDecision,
+    SubjectView,
+    SwarmView,
     TaskLine,
-    Work,
+    WorkView,
 )
 
 SIZE = 0.5
@@ -158,9 +158,9 @@ def test_of_many_robots_only_links_that_are_wrong_are_drawn(swarm: Swarm) -> Non
     row = look(swarm).robots[0]
     names = [f'r{number:03}' for number in range(LINKS_DRAWN_ROBOTS_MAX + 1)]
     links = (
-        Link(names[0], names[1], Hearing.BOTH),
-        Link(names[1], names[2], Hearing.ONE_WAY),
-        Link(names[0], names[2], Hearing.NONE),
+        LinkView(names[0], names[1], LinkDirection.BOTH),
+        LinkView(names[1], names[2], LinkDirection.ONE_WAY),
+        LinkView(names[0], names[2], LinkDirection.NONE),
     )
     many = replace(
         look(swarm),
@@ -176,7 +176,7 @@ def test_of_many_robots_only_links_that_are_wrong_are_drawn(swarm: Swarm) -> Non
     ]
 
 
-def believing(swarm: Swarm, **probabilities: tuple[float, ...]) -> Snapshot:
+def believing(swarm: Swarm, **probabilities: tuple[float, ...]) -> SwarmView:
     picture = Picture()
     for robot, each in probabilities.items():
         logs = [math.log(p) for p in each]
@@ -210,10 +210,10 @@ def test_an_old_belief_is_pale(swarm: Swarm) -> None:
     assert texts(found, 'beliefs') == ['animal: cat 80 %, 7 s old']
 
 
-def subject(number: int, **changes: object) -> Subject:
+def subject(number: int, **changes: object) -> SubjectView:
     rows = (BeliefRow('r1', (0.9, 0.1), 'a', 0.9, 0.1, True),)
-    answer = Answer('r1', 'a', 0.9, 1, 'committed', 'DECIDED', ('r1',))
-    base = Subject(f's{number:02}', ('a', 'b'), rows, (0.9, 0.1), (answer,), answer, True)
+    answer = RobotDecision('r1', 'a', 0.9, 1, 'committed', 'DECIDED', ('r1',))
+    base = SubjectView(f's{number:02}', ('a', 'b'), rows, (0.9, 0.1), (answer,), answer, True)
     return replace(base, **changes)  # type: ignore[arg-type]
 
 
@@ -247,7 +247,7 @@ def test_what_is_more_than_people_take_in_is_left_out_and_said(swarm: Swarm) -> 
     snapshot = replace(
         look(swarm),
         subjects=tuple(subject(number) for number in range(SUBJECTS_SHOWN + 3)),
-        work=Work('r1', tasks),
+        work=WorkView('r1', tasks),
     )
     found = markers(snapshot, {}, SIZE)
     check(found)
@@ -267,7 +267,7 @@ def test_tasks_stand_at_their_places_joined_to_who_has_them(swarm: Swarm) -> Non
         TaskLine('done', 'DONE', ('r1',), '', (6.0, 7.0, 0.0)),
         TaskLine('nowhere', 'OPEN', (), '', (math.nan, 0.0, 0.0)),
     )
-    found = markers(replace(look(swarm), work=Work('r1', tasks)), {}, SIZE)
+    found = markers(replace(look(swarm), work=WorkView('r1', tasks)), {}, SIZE)
     check(found)
     cubes = {each.key[1]: each for each in layer(found, 'tasks', Shape.CUBE)}
     assert set(cubes) == {'paint', 'sweep'}
@@ -281,7 +281,9 @@ def test_tasks_stand_at_their_places_joined_to_who_has_them(swarm: Swarm) -> Non
 def test_names_that_others_chose_are_texts_and_no_longer_than_can_be_shown(swarm: Swarm) -> None:
     evil = '\x1b[2J\n' + 'x' * 1000
     found = markers(
-        replace(look(swarm), work=Work('r1', (TaskLine(evil, 'OPEN', (), ''),)), alarms=(evil,)),
+        replace(
+            look(swarm), work=WorkView('r1', (TaskLine(evil, 'OPEN', (), ''),)), alarms=(evil,)
+        ),
         {},
         SIZE,
     )

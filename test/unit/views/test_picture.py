@@ -17,7 +17,7 @@ from swarm_consensus.transport.hashes import labels_hash
 from swarm_consensus.views.decision_log import LINES_MAX
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.subjects import SUBJECTS_MAX
-from swarm_consensus.views.values import Hearing, Snapshot, TaskLine, Work
+from swarm_consensus.views.values import LinkDirection, SwarmView, TaskLine, WorkView
 
 
 class Onlooker:
@@ -29,7 +29,7 @@ class Onlooker:
         self.deaf_to: set[str] = set()
         self._told = 0
 
-    def look(self) -> Snapshot:
+    def look(self) -> SwarmView:
         for time_ns, robot, output in self.swarm.told[self._told :]:
             if robot in self.deaf_to:
                 continue
@@ -65,7 +65,7 @@ def test_a_swarm_that_is_well_is_one_part_with_its_leader(swarm: Swarm) -> None:
     assert seen.term == status_of(swarm).term
     assert (seen.has_quorum, seen.quorum_size) == (True, 3)
     assert seen.parts == (swarm.robots,) and seen.out_of_reach == ()
-    assert {link.hearing for link in seen.links} == {Hearing.BOTH} and len(seen.links) == 10
+    assert {link.hearing for link in seen.links} == {LinkDirection.BOTH} and len(seen.links) == 10
     assert [(row.robot, row.state, row.part) for row in seen.robots] == [
         (robot, 'alive', 'voter') for robot in swarm.robots
     ]
@@ -81,7 +81,7 @@ def test_a_split_appears_as_parts_and_heals(swarm: Swarm) -> None:
     seen = onlooker.look()
     assert seen.parts == (majority, minority)
     across = [link for link in seen.links if (link.first in minority) != (link.second in minority)]
-    assert {link.hearing for link in across} == {Hearing.NONE} and len(across) == 6
+    assert {link.hearing for link in across} == {LinkDirection.NONE} and len(across) == 6
     quorum = {row.robot: row.has_quorum for row in seen.robots}
     assert quorum == {robot: robot in majority for robot in swarm.robots}
     assert seen.leader in majority and seen.has_quorum
@@ -110,7 +110,7 @@ def test_one_direction_that_fails_is_shown_as_such(swarm: Swarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
     seen = Onlooker(swarm).look()
-    one_way = [link for link in seen.links if link.hearing is Hearing.ONE_WAY]
+    one_way = [link for link in seen.links if link.hearing is LinkDirection.ONE_WAY]
     assert [(link.first, link.second) for link in one_way] == [('r1', 'r2')]
     assert seen.parts == (swarm.robots,)
 
@@ -293,7 +293,7 @@ def test_what_must_not_be_is_said(swarm: Swarm) -> None:
 
 def test_tasks_are_those_told_last() -> None:
     picture = Picture()
-    work = Work('a', (TaskLine('t', 'DONE', ('b',), ''),))
+    work = WorkView('a', (TaskLine('t', 'DONE', ('b',), ''),))
     picture.tell_work(work)
     assert picture.look(0).work == work
 

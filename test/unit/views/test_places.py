@@ -10,7 +10,7 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import circles, places
-from swarm_consensus.views.values import Snapshot
+from swarm_consensus.views.values import SwarmView
 
 
 def distance(one: tuple[float, ...], other: tuple[float, ...]) -> float:
@@ -36,7 +36,7 @@ def test_a_group_is_a_circle_and_groups_do_not_mix() -> None:
 
 
 @pytest.fixture
-def snapshot() -> Snapshot:
+def snapshot() -> SwarmView:
     swarm = Swarm(5)
     swarm.elect()
     swarm.run(2.0)
@@ -47,7 +47,7 @@ def snapshot() -> Snapshot:
     return picture.look(0)
 
 
-def test_who_says_where_it_is_stands_there_and_the_others_below(snapshot: Snapshot) -> None:
+def test_who_says_where_it_is_stands_there_and_the_others_below(snapshot: SwarmView) -> None:
     known = {'r1': (3.0, -1.0, 0.5), 'r2': (7.0, 4.0, 0.0), 'stranger': (0.0, 0.0, 0.0)}
     found = places(snapshot, known, 2.0)
     assert set(found) == {'r1', 'r2', 'r3', 'r4', 'r5'}
@@ -56,7 +56,7 @@ def test_who_says_where_it_is_stands_there_and_the_others_below(snapshot: Snapsh
 
 
 def test_where_all_are_known_there_is_no_circle_and_where_none_is_they_are_all(
-    snapshot: Snapshot,
+    snapshot: SwarmView,
 ) -> None:
     known = {row.robot: (float(number), 0.0, 0.0) for number, row in enumerate(snapshot.robots)}
     assert places(snapshot, known, 2.0) == known
@@ -65,7 +65,7 @@ def test_where_all_are_known_there_is_no_circle_and_where_none_is_they_are_all(
     assert places(Picture().look(0), known, 2.0) == {}
 
 
-def test_who_tells_only_how_far_it_has_come_has_begun_on_its_circle(snapshot: Snapshot) -> None:
+def test_who_tells_only_how_far_it_has_come_has_begun_on_its_circle(snapshot: SwarmView) -> None:
     known = {'r1': (3.0, -1.0, 0.5)}
     still = places(snapshot, known, 2.0)
     # What is known counts more.

@@ -12,10 +12,10 @@ from swarm_testing.virtual_swarm import LABELS, Swarm, policy
 
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.text import budget, headline, network, render
-from swarm_consensus.views.values import MissionLine, ObjectLine, Snapshot, TaskLine, Work
+from swarm_consensus.views.values import MissionLine, ObjectLine, SwarmView, TaskLine, WorkView
 
 
-def shown(snapshot: Snapshot, width: int = 150) -> str:
+def shown(snapshot: SwarmView, width: int = 150) -> str:
     stream = io.StringIO()
     Console(file=stream, width=width, color_system=None).print(render(snapshot))
     return stream.getvalue()
@@ -45,7 +45,7 @@ def test_all_of_a_swarm_is_there(swarm: Swarm) -> None:
         'r2', 'animal', LABELS, 0, [math.log(p) for p in (0.1, 0.8, 0.1)], swarm.world.now_ns
     )
     picture.tell_work(
-        Work(
+        WorkView(
             'r1',
             (TaskLine('paint', 'STARTED', ('r3',), ''),),
             (MissionLine('order_7', 'fetch', 'RUNNING', 'r2', ('drive, attempt 1',), ''),),
@@ -114,7 +114,7 @@ def test_names_that_others_chose_cannot_steer_the_terminal(swarm: Swarm) -> None
     evil = 'x\x1b]0;owned\x07\x1b[2J\u202e[bold]'
     picture = Picture()
     picture.tell_belief('r1', evil, LABELS, 0, [0.0, 0.0, 0.0], swarm.world.now_ns)
-    picture.tell_work(Work('r1', (TaskLine(evil, 'OPEN', (evil,), evil),), (), evil))
+    picture.tell_work(WorkView('r1', (TaskLine(evil, 'OPEN', (evil,), evil),), (), evil))
     swarm.propose('r1', evil, subject='target')
     swarm.run(1.0)
     text = shown(look(swarm, picture), width=400)

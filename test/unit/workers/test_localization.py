@@ -10,7 +10,7 @@ import pytest
 from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.workers.localization import Localization
+from swarm_consensus.workers.localization import RobotLocator
 
 SECOND = 1_000_000_000
 
@@ -18,7 +18,7 @@ SECOND = 1_000_000_000
 class Frames:
     def __init__(self) -> None:
         self._node = Mock(resolve_topic_name=lambda name: '/' + name.lstrip('/'))
-        self._localization = Localization(self._node, Mock(), 'r', 'map', '', 2 * SECOND)
+        self._localization = RobotLocator(self._node, Mock(), 'r', 'map', '', 2 * SECOND)
         calls = self._node.create_subscription.call_args_list
         self._callbacks = {call.args[1]: call.args[2] for call in calls}
 

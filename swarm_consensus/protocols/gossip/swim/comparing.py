@@ -13,9 +13,9 @@ import hashlib
 from random import Random
 
 from swarm_consensus.protocols.gossip.swim.config import PAGE, SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import Send
+from swarm_consensus.protocols.gossip.swim.effects import SwimSend
 from swarm_consensus.protocols.gossip.swim.member_table import MemberTable
-from swarm_consensus.protocols.gossip.swim.messages import Claim, Digest, Roll, State
+from swarm_consensus.protocols.gossip.swim.messages import Claim, Digest, MemberState, Roll
 
 # Approximate number of robots that synchronize with a partition when it reconnects.
 RECONCILERS = 3
@@ -26,7 +26,7 @@ def digest_of(claims: Iterable[Claim]) -> int:
     hashed = hashlib.blake2b(digest_size=8)
     for claim in sorted(claims, key=lambda claim: claim.robot):
         # Hash SUSPECT as ALIVE: suspicions are short-lived and differ between robots.
-        state = State.ALIVE if claim.state is State.SUSPECT else claim.state
+        state = MemberState.ALIVE if claim.state is MemberState.SUSPECT else claim.state
         name = claim.robot.encode('utf-8', 'surrogatepass')
         hashed.update(len(name).to_bytes(4, 'big') + name)
         hashed.update(claim.incarnation.to_bytes(8, 'big') + claim.refutations.to_bytes(8, 'big'))
@@ -49,20 +49,20 @@ class Comparing:
         # A new robot knows no members, so it retries until a peer has sent its state.
         self._told = False
         self.due = table.now + 1
-        self.send: list[Send] = []
+        self.send: list[SwimSend] = []
 
     def step(self, own: Claim) -> None:
         """Start a comparison if one is due."""
         config, table = self._config, self._table
         if table.now < self.due:
             return
-        there = [member.robot for member in table if member.state is State.ALIVE]
+        there = [member.robot for member in table if member.state is MemberState.ALIVE]
         there = [robot for robot in there if robot in table.watched] or there
         others = there or [robot for robot in config.named if robot != config.robot]
         self._wait()
         if others:
             robot = others[self._random.randrange(len(others))]
-            self.send.append(Send((robot,), Digest(digest_of(self._claims(own)))))
+            self.send.append(SwimSend((robot,), Digest(digest_of(self._claims(own)))))
 
     def _wait(self) -> None:
         ticks = self._config.sync_ticks if self._told else self._config.probe_ticks
@@ -76,20 +76,20 @@ class Comparing:
         A few robots then synchronize with it and gossip the result to the others.
         """
         if self._random.random() * self._table.size < RECONCILERS:
-            self.send.append(Send((robot,), Digest(digest_of(self._claims(own)))))
+            self.send.append(SwimSend((robot,), Digest(digest_of(self._claims(own)))))
 
     def compared(self, sender: str, digest: Digest, own: Claim) -> None:
         """Respond with all local claims unless the digests match."""
         claims = self._claims(own)
         if digest_of(claims) == digest.digest:
-            self.send.append(Send((sender,), Roll('', '', (), False)))
+            self.send.append(SwimSend((sender,), Roll('', '', (), False)))
             return
         claims.sort(key=lambda claim: claim.robot)
         after = ''
         for start in range(0, len(claims), PAGE):
             page = tuple(claims[start : start + PAGE])
             until = page[-1].robot if start + PAGE < len(claims) else ''
-            self.send.append(Send((sender,), Roll(after, until, page, True)))
+            self.send.append(SwimSend((sender,), Roll(after, until, page, True)))
             after = until
 
     def told(self, sender: str, roll: Roll, own: Claim) -> None:
@@ -109,7 +109,7 @@ class Comparing:
         ]
         for start in range(0, len(better), PAGE):
             page = tuple(better[start : start + PAGE])
-            self.send.append(Send((sender,), Roll('', '', page, False)))
+            self.send.append(SwimSend((sender,), Roll('', '', page, False)))
 
     def _claims(self, own: Claim) -> list[Claim]:
         return [own, *(self._table.claim(member) for member in self._table)]

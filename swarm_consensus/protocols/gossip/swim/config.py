@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.protocols.gossip.swim.errors import ConfigError
+from swarm_consensus.protocols.gossip.swim.errors import SwimConfigError
 from swarm_consensus.protocols.gossip.swim.messages import CLAIMS_MAX, TARGETS_MAX
 from swarm_consensus.protocols.values import value
 
@@ -60,7 +60,7 @@ class SwimConfig:
         disables this Lifeguard feature.
     :param buddy: whether a suspect is told of the suspicion immediately when it is probed or heard.
     :param members_max: maximum number of robots tracked; further ones are refused.
-    :raises ConfigError: the settings are inconsistent; the message says what to change.
+    :raises SwimConfigError: the settings are inconsistent; the message says what to change.
     """
 
     robot: str
@@ -87,25 +87,25 @@ class SwimConfig:
 
     def __post_init__(self) -> None:
         if not self.robot or '' in self.named:
-            raise ConfigError('a robot without a name; give each one its name')
+            raise SwimConfigError('a robot without a name; give each one its name')
         for name in _FROM_1:
             if getattr(self, name) < 1:
-                raise ConfigError(f'{name} is {getattr(self, name)}; the least is 1')
+                raise SwimConfigError(f'{name} is {getattr(self, name)}; the least is 1')
         if min(self.fresh_ticks, self.helpers, self.confirmations, self.incarnation) < 0:
-            raise ConfigError('fresh_ticks, helpers and confirmations must not be negative')
+            raise SwimConfigError('fresh_ticks, helpers and confirmations must not be negative')
         if 2 * self.probe_timeout_ticks >= self.probe_ticks:
-            raise ConfigError(
+            raise SwimConfigError(
                 f'probe_timeout_ticks ({self.probe_timeout_ticks}) must be less than half of '
                 f'probe_ticks ({self.probe_ticks}): who is asked for help waits as long again'
             )
         if self.targets_max > TARGETS_MAX:
-            raise ConfigError(f'targets_max is {self.targets_max}; the most is {TARGETS_MAX}')
+            raise SwimConfigError(f'targets_max is {self.targets_max}; the most is {TARGETS_MAX}')
         if len({*self.named, self.robot}) > self.members_max:
-            raise ConfigError(
+            raise SwimConfigError(
                 f'members_max ({self.members_max}) is less than the {len(self.named)} robots named'
             )
         if self.admitted is not None and not self.admitted.issuperset(self.named):
-            raise ConfigError('a robot is named and not admitted')
+            raise SwimConfigError('a robot is named and not admitted')
 
     def copies(self, members: int) -> int:
         """Return how often an update is sent for a swarm size (SWIM, 4.1: lambda log n)."""

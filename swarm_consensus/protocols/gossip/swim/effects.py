@@ -9,7 +9,7 @@ from swarm_consensus.protocols.values import value
 
 
 @value
-class Send:
+class SwimSend:
     """
     A message to send.
 
@@ -49,12 +49,12 @@ class MemberEvent:
 
 
 @value
-class Effects:
+class SwimEffects:
     """
     One batch of effects.
 
     :param events: events to report, in order.
     """
 
-    send: tuple[Send, ...] = ()
+    send: tuple[SwimSend, ...] = ()
     events: tuple[MemberEvent, ...] = ()

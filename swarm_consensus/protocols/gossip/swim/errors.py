@@ -3,5 +3,5 @@
 from __future__ import annotations
 
 
-class ConfigError(ValueError):
+class SwimConfigError(ValueError):
     """The settings are inconsistent; the message says what to change."""

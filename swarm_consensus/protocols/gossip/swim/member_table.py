@@ -15,14 +15,14 @@ from dataclasses import dataclass
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
 from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.protocols.gossip.swim.messages import AGE_S_MAX, Claim, State
+from swarm_consensus.protocols.gossip.swim.messages import AGE_S_MAX, Claim, MemberState
 from swarm_consensus.protocols.gossip.swim.suspicion import Suspicion
 
 LONG_AGO = -(2**62)
 
 
 @dataclass(slots=True)
-class Member:
+class MemberRecord:
     """
     The known state of another robot.
 
@@ -35,7 +35,7 @@ class Member:
     robot: str
     incarnation: int
     refutations: int
-    state: State
+    state: MemberState
     since: int
     accuser: str = ''
     heard_at: int = LONG_AGO
@@ -68,7 +68,7 @@ class MemberTable:
     def __init__(self, config: SwimConfig) -> None:
         self._config = config
         self._named = frozenset(config.named)
-        self._members: dict[str, Member] = {}
+        self._members: dict[str, MemberRecord] = {}
         self._suspects: dict[str, Suspicion] = {}
         self._there = 0
         self.now = 0
@@ -80,11 +80,11 @@ class MemberTable:
 
     # -- queries -----------------------------------------------------------------------------------
 
-    def get(self, robot: str) -> Member | None:
+    def get(self, robot: str) -> MemberRecord | None:
         """Return a robot's entry, or None if it is unknown."""
         return self._members.get(robot)
 
-    def __iter__(self) -> Iterator[Member]:
+    def __iter__(self) -> Iterator[MemberRecord]:
         return iter(self._members.values())
 
     @property
@@ -97,11 +97,11 @@ class MemberTable:
         """Return how many times an update must be sent."""
         return self._config.copies(self.size)
 
-    def fresh(self, member: Member) -> bool:
+    def fresh(self, member: MemberRecord) -> bool:
         """Return whether a robot was heard recently."""
         return self.now - member.heard_at < (self._config.fresh_ticks or self._config.probe_ticks)
 
-    def claim(self, member: Member) -> Claim:
+    def claim(self, member: MemberRecord) -> Claim:
         """Return this robot's claim about a member."""
         age_s = 0
         if not member.state.there:
@@ -141,7 +141,7 @@ class MemberTable:
         member = self._members.get(claim.robot)
         if member is not None and (
             claim.order < member.order
-            or (claim.order == member.order and claim.state is not State.SUSPECT)
+            or (claim.order == member.order and claim.state is not MemberState.SUSPECT)
         ):
             # Fast path: most received claims are already known.
             return False
@@ -154,12 +154,12 @@ class MemberTable:
             return self._meet(claim)
         if claim.version > member.version:
             self.renew(member, claim)
-            if claim.state is State.ALIVE:
+            if claim.state is MemberState.ALIVE:
                 self.news.append(claim)
                 return True
         return self._accuse(member, claim, compared)
 
-    def heard(self, robot: str, incarnation: int, at: int) -> Member | None:
+    def heard(self, robot: str, incarnation: int, at: int) -> MemberRecord | None:
         """
         Record that a robot was heard directly.
 
@@ -168,7 +168,7 @@ class MemberTable:
         """
         member = self._members.get(robot)
         if member is None or incarnation > member.incarnation:
-            self.apply(Claim(robot, incarnation, 0, State.ALIVE))
+            self.apply(Claim(robot, incarnation, 0, MemberState.ALIVE))
             member = self._members.get(robot)
         if member is None or incarnation < member.incarnation:
             return None
@@ -180,14 +180,14 @@ class MemberTable:
         member = self._members.get(robot)
         if member is not None and member.state.there:
             version, own = member.version, self._config.robot
-            self._accuse(member, Claim(robot, *version, State.SUSPECT, own), False)
+            self._accuse(member, Claim(robot, *version, MemberState.SUSPECT, own), False)
 
     def pass_judgement(self) -> None:
         """Declare suspects dead once their suspicion has timed out."""
         for robot, suspicion in tuple(self._suspects.items()):
             if self.now >= suspicion.due:
                 member = self._members[robot]
-                self._end(member, State.DEAD, self._config.robot, self.now)
+                self._end(member, MemberState.DEAD, self._config.robot, self.now)
                 self.news.append(self.claim(member))
 
     def forget_old(self) -> None:
@@ -200,7 +200,7 @@ class MemberTable:
 
     def _meet(self, claim: Claim) -> bool:
         since = self.now - claim.age_s * self._config.ticks_per_second
-        member = Member(claim.robot, claim.incarnation, claim.refutations, claim.state, since)
+        member = MemberRecord(claim.robot, claim.incarnation, claim.refutations, claim.state, since)
         if not claim.state.there:
             # Emit no event, since this robot never saw it alive. Store the entry so that late ALIVE
             # claims are recognized as stale.
@@ -213,16 +213,16 @@ class MemberTable:
         if not self._make_room(member):
             self.dropped['FULL'] += 1
             return False
-        member.state = State.ALIVE
+        member.state = MemberState.ALIVE
         self._members[claim.robot] = member
         self._there += 1
         self._tell(News.JOINED, member)
-        if claim.state is State.SUSPECT:
+        if claim.state is MemberState.SUSPECT:
             return self._accuse(member, claim, False)
         self.news.append(claim)
         return True
 
-    def _make_room(self, member: Member) -> bool:
+    def _make_room(self, member: MemberRecord) -> bool:
         """Return whether a member fits, evicting a departed robot for a present one."""
         if member.robot in self._named:
             return True
@@ -236,39 +236,43 @@ class MemberTable:
         self._forget(min(gone, key=lambda each: each.since))
         return True
 
-    def _is_old(self, member: Member) -> bool:
+    def _is_old(self, member: MemberRecord) -> bool:
         return (
             not member.state.there
             and member.robot not in self._named
             and self.now - member.since >= self._config.keep_ticks
         )
 
-    def _forget(self, member: Member) -> None:
+    def _forget(self, member: MemberRecord) -> None:
         del self._members[member.robot]
         self._tell(News.FORGOTTEN, member)
 
-    def renew(self, member: Member, claim: Claim) -> None:
+    def renew(self, member: MemberRecord, claim: Claim) -> None:
         """Mark a robot alive, with the version of a claim."""
         before, rebooted = member.state, claim.incarnation > member.incarnation
         member.incarnation, member.refutations = claim.version
         self._suspects.pop(member.robot, None)
         member.suspicion, member.accuser = None, ''
-        if before is not State.ALIVE:
-            member.state, member.since = State.ALIVE, self.now
+        if before is not MemberState.ALIVE:
+            member.state, member.since = MemberState.ALIVE, self.now
         self.changes += 1
         if not before.there:
             self._there += 1
             self._tell(News.RETURNED, member)
         elif rebooted:
             self._tell(News.REBOOTED, member)
-        elif before is State.SUSPECT:
+        elif before is MemberState.SUSPECT:
             self._tell(News.REFUTED, member)
 
-    def _accuse(self, member: Member, claim: Claim, compared: bool) -> bool:
+    def _accuse(self, member: MemberRecord, claim: Claim, compared: bool) -> bool:
         """Apply an accusation for the known version that is at least the known state."""
-        if claim.state is State.DEAD and member.state.there and (compared or self._spared(member)):
-            claim = Claim(claim.robot, *claim.version, State.SUSPECT, claim.accuser)
-        if claim.state is State.SUSPECT:
+        if (
+            claim.state is MemberState.DEAD
+            and member.state.there
+            and (compared or self._spared(member))
+        ):
+            claim = Claim(claim.robot, *claim.version, MemberState.SUSPECT, claim.accuser)
+        if claim.state is MemberState.SUSPECT:
             if member.suspicion is None:
                 self._begin_suspicion(member, claim.accuser)
             elif not member.suspicion.confirm(claim.accuser):
@@ -279,32 +283,34 @@ class MemberTable:
         self.news.append(claim)
         return True
 
-    def _spared(self, member: Member) -> bool:
+    def _spared(self, member: MemberRecord) -> bool:
         """Return whether a DEAD claim about this member counts only as a suspicion."""
         if self.fresh(member):
             return True
         # Most robots are never fresh here, so give them the same time to refute as a neighbour.
-        recent = member.state is State.ALIVE or self.now - member.since < self._config.fresh_ticks
+        recent = (
+            member.state is MemberState.ALIVE or self.now - member.since < self._config.fresh_ticks
+        )
         return bool(self.watched) and recent
 
-    def _begin_suspicion(self, member: Member, accuser: str) -> None:
+    def _begin_suspicion(self, member: MemberRecord, accuser: str) -> None:
         suspicion = Suspicion(accuser, self.now, *self._config.suspicion(self.size))
         self._suspects[member.robot] = member.suspicion = suspicion
-        member.state, member.since, member.accuser = State.SUSPECT, self.now, accuser
+        member.state, member.since, member.accuser = MemberState.SUSPECT, self.now, accuser
         self._tell(News.SUSPECTED, member)
 
-    def _end(self, member: Member, state: State, accuser: str, since: int) -> None:
+    def _end(self, member: MemberRecord, state: MemberState, accuser: str, since: int) -> None:
         """Mark a robot as DEAD or LEFT."""
         self._suspects.pop(member.robot, None)
         member.suspicion = None
         if member.state.there:
             self._there -= 1
         member.state, member.since, member.accuser = state, since, accuser
-        self._tell(News.LEFT if state is State.LEFT else News.DIED, member)
+        self._tell(News.LEFT if state is MemberState.LEFT else News.DIED, member)
 
-    def _tell(self, news: News, member: Member) -> None:
+    def _tell(self, news: News, member: MemberRecord) -> None:
         self.changes += 1
         self.events.append(MemberEvent(news, member.robot, member.incarnation, member.accuser))
 
 
-_ACCUSATIONS = (State.SUSPECT, State.DEAD)
+_ACCUSATIONS = (MemberState.SUSPECT, MemberState.DEAD)

@@ -23,7 +23,7 @@ TARGETS_MAX = 32
 _NUMBER = Bounds(maximum=2**63 - 1)
 
 
-class State(IntEnum):
+class MemberState(IntEnum):
     """
     Claimed state of a robot; the values are on the wire, and higher ones take precedence.
 
@@ -38,7 +38,7 @@ class State(IntEnum):
     @property
     def there(self) -> bool:
         """Whether the robot is a member: a suspect is one until it is declared dead."""
-        return self <= State.SUSPECT
+        return self <= MemberState.SUSPECT
 
 
 @value
@@ -56,7 +56,7 @@ class Claim:
     robot: str
     incarnation: Annotated[int, UNSIGNED_64]
     refutations: Annotated[int, Bounds(maximum=REFUTATIONS_MAX)]
-    state: State
+    state: MemberState
     accuser: str = ''
     age_s: Annotated[int, Bounds(maximum=AGE_S_MAX)] = 0
 
@@ -111,7 +111,7 @@ class Nack:
 
 
 @value
-class Gossip:
+class MemberGossip:
     """Updates for all robots, or for an accused robot so that it can refute them."""
 
     claims: Annotated[tuple[Claim, ...], Bounds(length_max=CLAIMS_MAX)]
@@ -144,5 +144,5 @@ class Roll:
     reply: bool
 
 
-Message = Ping | Ack | PingRequest | Nack | Gossip | Digest | Roll
-MESSAGE_TYPES = (Ping, Ack, PingRequest, Nack, Gossip, Digest, Roll)
+Message = Ping | Ack | PingRequest | Nack | MemberGossip | Digest | Roll
+MESSAGE_TYPES = (Ping, Ack, PingRequest, Nack, MemberGossip, Digest, Roll)

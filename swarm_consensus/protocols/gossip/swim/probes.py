@@ -17,15 +17,15 @@ from random import Random
 
 from swarm_consensus.protocols.gossip.swim.awareness import Awareness
 from swarm_consensus.protocols.gossip.swim.config import RELAYS_MAX, SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import Send
-from swarm_consensus.protocols.gossip.swim.member_table import Member, MemberTable
+from swarm_consensus.protocols.gossip.swim.effects import SwimSend
+from swarm_consensus.protocols.gossip.swim.member_table import MemberRecord, MemberTable
 from swarm_consensus.protocols.gossip.swim.messages import (
     TARGETS_MAX,
     Ack,
+    MemberState,
     Nack,
     Ping,
     PingRequest,
-    State,
 )
 
 NUMBER_BITS = 30
@@ -93,8 +93,8 @@ class Probes:
         self._reconnect_at = table.now + 1 + random.randrange(config.reconnect_ticks)
         self.hubs: Collection[str] = ()
         self.doubted: set[str] = set()
-        self.send: list[Send] = []
-        self.accused: list[Member] = []
+        self.send: list[SwimSend] = []
+        self.accused: list[MemberRecord] = []
         self.dropped: Counter[str] = Counter()
 
     @property
@@ -152,9 +152,9 @@ class Probes:
         missing = dict.fromkeys(names)
         self._round = _Round(self._number, names, missing, timeout_at, now + ticks)
         self._post(names, Ping(self._number))
-        self.accused += [member for member in targets if member.state is not State.ALIVE]
+        self.accused += [member for member in targets if member.state is not MemberState.ALIVE]
 
-    def _targets(self) -> list[Member]:
+    def _targets(self) -> list[MemberRecord]:
         """Return the members to probe in this round."""
         table, fresh_ticks = self._table, self._config.fresh_ticks
         wanted = {
@@ -169,7 +169,7 @@ class Probes:
             names = [*(robot for robot in table.watched if robot in wanted), *doubted][:TARGETS_MAX]
             self.doubted.difference_update(names)
             return [wanted[robot] for robot in names]
-        targets: dict[str, Member] = {}
+        targets: dict[str, MemberRecord] = {}
         while len(targets) < min(self._config.targets_max, len(wanted)):
             if self._place >= len(self._order):
                 self._order = [member.robot for member in table if member.state.there]
@@ -188,7 +188,7 @@ class Probes:
         able = [
             member.robot
             for member in self._table
-            if member.state is State.ALIVE and member.robot not in current.asked
+            if member.state is MemberState.ALIVE and member.robot not in current.asked
         ]
         if self._table.watched:
             hubs = [robot for robot in able if robot in self.hubs]
@@ -223,7 +223,7 @@ class Probes:
         """
         config, table = self._config, self._table
         self._reconnect_at = table.now + config.reconnect_ticks
-        dead = [member for member in table if member.state is State.DEAD]
+        dead = [member for member in table if member.state is MemberState.DEAD]
         if dead and self._random.random() * table.size < len(dead):
             member = dead[self._random.randrange(len(dead))]
             self._number += 1
@@ -290,4 +290,4 @@ class Probes:
             self._end_round(current)
 
     def _post(self, to: Sequence[str], message: Ping | Ack | PingRequest | Nack) -> None:
-        self.send.append(Send(tuple(to), message))
+        self.send.append(SwimSend(tuple(to), message))

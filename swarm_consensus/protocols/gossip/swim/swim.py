@@ -10,19 +10,19 @@ from swarm_consensus.protocols.gossip.swim.awareness import Awareness
 from swarm_consensus.protocols.gossip.swim.comparing import Comparing
 from swarm_consensus.protocols.gossip.swim.config import PAGE, SwimConfig
 from swarm_consensus.protocols.gossip.swim.dissemination import Dissemination
-from swarm_consensus.protocols.gossip.swim.effects import Effects, News, Send
-from swarm_consensus.protocols.gossip.swim.member_table import LONG_AGO, Member, MemberTable
+from swarm_consensus.protocols.gossip.swim.effects import News, SwimEffects, SwimSend
+from swarm_consensus.protocols.gossip.swim.member_table import LONG_AGO, MemberRecord, MemberTable
 from swarm_consensus.protocols.gossip.swim.messages import (
     REFUTATIONS_MAX,
     Ack,
     Claim,
     Digest,
-    Gossip,
+    MemberGossip,
+    MemberState,
     Message,
     Nack,
     Ping,
     PingRequest,
-    State,
 )
 from swarm_consensus.protocols.gossip.swim.probes import Probes
 from swarm_consensus.protocols.values import value
@@ -40,7 +40,7 @@ class MemberView:
     """
 
     robot: str
-    state: State
+    state: MemberState
     incarnation: int
     refutations: int
     heard_ticks: int
@@ -75,10 +75,10 @@ class Swim:
         self._left = False
         self._gossip_at = 1
         self._gossiped_at = LONG_AGO
-        self._sends: list[Send] = []
+        self._sends: list[SwimSend] = []
         self._events_seen = 0
         self._dropped: Counter[str] = Counter()
-        self._news.add(self._own(State.ALIVE))
+        self._news.add(self._own(MemberState.ALIVE))
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -96,10 +96,10 @@ class Swim:
             for member in sorted(self._table, key=lambda member: member.robot)
         )
 
-    def state(self, robot: str) -> State | None:
+    def state(self, robot: str) -> MemberState | None:
         """Return a robot's state, or None if it is unknown."""
         if robot == self._config.robot:
-            return State.LEFT if self._left else State.ALIVE
+            return MemberState.LEFT if self._left else MemberState.ALIVE
         member = self._table.get(robot)
         return None if member is None else member.state
 
@@ -137,7 +137,7 @@ class Swim:
         self._table.now += ticks
         self._probes.step()
         self._table.pass_judgement()
-        self._comparing.step(self._own(State.ALIVE))
+        self._comparing.step(self._own(MemberState.ALIVE))
         self._settle()
 
     def stalled(self) -> None:
@@ -217,15 +217,15 @@ class Swim:
             self._probes.asked(sender, message)
         elif isinstance(message, Nack):
             self._probes.nacked(sender, message)
-        elif isinstance(message, Gossip):
+        elif isinstance(message, MemberGossip):
             for claim in message.claims:
                 self._take(sender, claim, compared=False)
         elif isinstance(message, Digest):
-            self._comparing.compared(sender, message, self._own(State.ALIVE))
+            self._comparing.compared(sender, message, self._own(MemberState.ALIVE))
         else:
             for claim in message.claims:
                 self._take(sender, claim, compared=True)
-            self._comparing.told(sender, message, self._own(State.ALIVE))
+            self._comparing.told(sender, message, self._own(MemberState.ALIVE))
         self._settle()
 
     def leave(self) -> None:
@@ -236,9 +236,9 @@ class Swim:
         """
         if not self._left:
             self._left = True
-            self._sends = [Send((), Gossip((self._own(State.LEFT),)))]
+            self._sends = [SwimSend((), MemberGossip((self._own(MemberState.LEFT),)))]
 
-    def take_effects(self) -> Effects | None:
+    def take_effects(self) -> SwimEffects | None:
         """Return the effects queued since the last call, or None."""
         events = self._table.events
         sends, self._sends = self._sends, []
@@ -246,15 +246,15 @@ class Swim:
             return None
         self._table.events = []
         self._events_seen = 0
-        return Effects(tuple(sends), tuple(events))
+        return SwimEffects(tuple(sends), tuple(events))
 
     def _hear(self, robot: str, incarnation: int, at: int) -> None:
         member = self._table.heard(robot, incarnation, at)
         if self._unconfirmed and self._table.now >= self._recheck_at:
             self._recheck(robot)
         # Do not warn a robot that has left; late frames from it are expected.
-        if member is not None and member.state in (State.SUSPECT, State.DEAD):
-            if self._config.buddy or member.state is State.DEAD:
+        if member is not None and member.state in (MemberState.SUSPECT, MemberState.DEAD):
+            if self._config.buddy or member.state is MemberState.DEAD:
                 self._warn(member)
 
     def _recheck(self, peer: str) -> None:
@@ -262,22 +262,24 @@ class Swim:
         self._recheck_at = self._table.now + self._config.probe_ticks
         self._unconfirmed = {robot: left - 1 for robot, left in self._unconfirmed.items() if left}
         # No table has this digest, so the peer responds with its full state.
-        self._sends.append(Send((peer,), Digest(0)))
+        self._sends.append(SwimSend((peer,), Digest(0)))
 
     # -- claims ---------------------------------------------------------------------------------
 
-    def _own(self, state: State) -> Claim:
+    def _own(self, state: MemberState) -> Claim:
         config = self._config
         return Claim(config.robot, config.incarnation, self._refutations, state)
 
     def _take(self, sender: str, claim: Claim, compared: bool) -> None:
         member = self._table.get(claim.robot)
-        alive = member is not None and member.state is State.ALIVE
+        alive = member is not None and member.state is MemberState.ALIVE
         if claim.robot == self._config.robot:
             self._answer(claim)
             if self._audience and claim.accuser:
                 to = sorted(robot for robot in {sender, claim.accuser} if self._table.get(robot))
-                self._sends.append(Send(tuple(to), Gossip((self._own(State.ALIVE),))))
+                self._sends.append(
+                    SwimSend(tuple(to), MemberGossip((self._own(MemberState.ALIVE),)))
+                )
         elif compared and member and self._is_withdrawn(member, claim):
             del self._unconfirmed[claim.robot]
             self._table.renew(member, claim)
@@ -287,18 +289,18 @@ class Swim:
             if claim.order > member.order:
                 self._probes.doubted.add(claim.robot)
                 if not self.throttled:
-                    self._sends.append(Send((claim.robot,), Gossip((claim,))))
+                    self._sends.append(SwimSend((claim.robot,), MemberGossip((claim,))))
         elif not self._table.apply(claim, compared=compared):
             self._news.heard(claim, self._table.copies)
 
-    def _is_withdrawn(self, member: Member, claim: Claim) -> bool:
+    def _is_withdrawn(self, member: MemberRecord, claim: Claim) -> bool:
         """Return whether a peer's claim overrides an accusation that no peer has received."""
         accused = member.robot in self._unconfirmed and member.accuser == self._config.robot
-        return accused and claim.state is State.ALIVE and claim.version == member.version
+        return accused and claim.state is MemberState.ALIVE and claim.version == member.version
 
     def _answer(self, claim: Claim) -> None:
         """Refute a claim about this robot (SWIM, 4.2), unless it is for an earlier boot."""
-        own = self._own(State.ALIVE)
+        own = self._own(MemberState.ALIVE)
         if claim.incarnation > own.incarnation or claim.refutations == REFUTATIONS_MAX:
             # Only this robot increases these values, so the claim is forged.
             self._dropped['FALSE'] += 1
@@ -306,22 +308,22 @@ class Swim:
         if claim.order <= own.order:
             if claim.order == own.order:
                 self._news.heard(claim, self._table.copies)
-            elif claim.state is not State.ALIVE:
+            elif claim.state is not MemberState.ALIVE:
                 # The earlier refutation has not reached the accuser.
                 self._announce(own)
             return
-        if claim.state is not State.ALIVE:
+        if claim.state is not MemberState.ALIVE:
             # Being suspected suggests that this robot responded too slowly (Lifeguard, IV.A).
             self._awareness.note(1)
         self._refutations = claim.refutations + 1
-        self._announce(self._own(State.ALIVE))
+        self._announce(self._own(MemberState.ALIVE))
 
     def _announce(self, claim: Claim) -> None:
         """Gossip a claim immediately, and then as often as any other update."""
         self._news.add(claim)
         self._gossip_at = self._table.now
 
-    def _warn(self, member: Member) -> None:
+    def _warn(self, member: MemberRecord) -> None:
         """
         Notify a robot of its accusation, so that it can refute promptly (Lifeguard, IV.C).
 
@@ -333,7 +335,9 @@ class Swim:
             return
         if now - member.warned_at >= self._config.gossip_ticks:
             member.warned_at = now
-            self._sends.append(Send((member.robot,), Gossip((self._table.claim(member),))))
+            self._sends.append(
+                SwimSend((member.robot,), MemberGossip((self._table.claim(member),)))
+            )
 
     # -- output ------------------------------------------------------------------------------------
 
@@ -349,7 +353,7 @@ class Swim:
                     self._accused.discard(event.robot)
                     self._unconfirmed.pop(event.robot, None)
                 elif event.news is News.RETURNED:
-                    self._comparing.returned(event.robot, self._own(State.ALIVE))
+                    self._comparing.returned(event.robot, self._own(MemberState.ALIVE))
             self._events_seen = len(table.events)
         for claim in table.news:
             if self._direct and self._is_unconfirmed(claim):
@@ -357,7 +361,11 @@ class Swim:
             if claim.accuser == self._config.robot:
                 # Only the first accuser tells all robots; confirmations travel by gossip.
                 accused = table.get(claim.robot)
-                if claim.state is State.SUSPECT and accused and accused.accuser == claim.accuser:
+                if (
+                    claim.state is MemberState.SUSPECT
+                    and accused
+                    and accused.accuser == claim.accuser
+                ):
                     self._accused.add(claim.robot)
                 if claim.robot in self._accused:
                     self._for_all[claim.robot] = claim
@@ -372,7 +380,7 @@ class Swim:
             self._news.add(claim)
         table.news.clear()
         for member in self._probes.accused:
-            if self._config.buddy or member.state is State.DEAD:
+            if self._config.buddy or member.state is MemberState.DEAD:
                 self._warn(member)
         self._probes.accused.clear()
         self._sends += self._probes.send + self._comparing.send
@@ -386,10 +394,12 @@ class Swim:
         elif now >= self._gossip_at or (self._sends and rested):
             self._gossiped_at = now
             self._gossip_at = now + self._config.gossip_ticks
-            self._sends.append(Send(self._audience, Gossip(self._news.take(PAGE, table.copies))))
+            self._sends.append(
+                SwimSend(self._audience, MemberGossip(self._news.take(PAGE, table.copies)))
+            )
             claims, self._for_all = tuple(self._for_all.values()), {}
             for first in range(0, len(claims) if self._audience else 0, PAGE):
-                self._sends.append(Send((), Gossip(claims[first : first + PAGE])))
+                self._sends.append(SwimSend((), MemberGossip(claims[first : first + PAGE])))
 
     def _is_unconfirmed(self, claim: Claim) -> bool:
         """Return whether an accusation may only mean that this robot is partitioned."""

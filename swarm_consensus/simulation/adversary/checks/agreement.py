@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.adversary.checks.check import Check, Swarm, Vector
+from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck, Vector
 
 
-class Agreement(Check):
+class AgreementCheck(PropertyCheck):
     """Check that compares each vector with the first one of its epoch."""
 
     name = 'agreement'
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self._first: dict[int, tuple[int, Vector]] = {}
 

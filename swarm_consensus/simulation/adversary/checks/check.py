@@ -12,7 +12,7 @@ Vector = tuple[bytes | None, ...]
 
 
 @value
-class Swarm:
+class CheckedSwarm:
     """
     The swarm properties available to a check.
 
@@ -28,12 +28,12 @@ class Swarm:
     common: bool
 
 
-class Check:
+class PropertyCheck:
     """Base class of the checks; its hooks do nothing."""
 
     name = ''
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         self.swarm = swarm
 
     def broken(self, text: str) -> NoReturn:

@@ -9,18 +9,18 @@ the protocol's.
 from __future__ import annotations
 
 from swarm_consensus.protocols.agreement.messages import InstanceMessage, Piece, Statement
-from swarm_consensus.simulation.adversary.checks.check import Check, Swarm
+from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 # SUPPORT and SUPPORT_GRADE; all other kinds allow only one value.
 _WITH_SEVERAL_VALUES = frozenset({1, 4})
 
 
-class Consistency(Check):
+class Consistency(PropertyCheck):
     """Check that records the content of each slot."""
 
     name = 'consistency'
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self._slots: dict[tuple[object, ...], object] = {}
 

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from swarm_consensus.protocols.agreement.messages import InstanceMessage, Statement
-from swarm_consensus.simulation.adversary.checks.check import Check, Swarm
+from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 
-class Custody(Check):
+class Custody(PropertyCheck):
     """Check that tracks which values each robot has persisted."""
 
     name = 'custody'
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self._held: set[tuple[int, int, int]] = set()
 

@@ -9,7 +9,7 @@ adversary becomes `tired`.
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.adversary.checks.check import Check, Swarm
+from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 RANDOM_ROUNDS_MAX = 40
 # One round in three is random (protocols/agreement/coin.py).
@@ -17,12 +17,12 @@ ROUNDS_MAX = 3 * RANDOM_ROUNDS_MAX
 STEPS_PER_CUBE = 2_000
 
 
-class Totality(Check):
+class Totality(PropertyCheck):
     """Check that bounds the number of rounds and steps."""
 
     name = 'totality'
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self._steps_max = STEPS_PER_CUBE * swarm.robots**3
 

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.adversary.checks.check import Check, Swarm, Vector
+from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck, Vector
 
 
-class Validity(Check):
+class Validity(PropertyCheck):
     """Check that records the inputs of honest robots."""
 
     name = 'validity'
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: CheckedSwarm) -> None:
         super().__init__(swarm)
         self._inputs: dict[tuple[int, int], bytes] = {}
 

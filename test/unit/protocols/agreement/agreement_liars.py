@@ -7,19 +7,26 @@ from random import Random
 
 from agreement_net import BinaryNet, Make, Order, share_of
 
-from swarm_consensus.protocols.agreement.messages import Kind
+from swarm_consensus.protocols.agreement.messages import StatementKind
 
 # Called before each word that arrives; may put words of liars on the net.
 Lies = Callable[[BinaryNet, Random], None]
 
-KINDS = (Kind.SUPPORT, Kind.AUX, Kind.CONF, Kind.SUPPORT_GRADE, Kind.GRADE, Kind.END)
+KINDS = (
+    StatementKind.SUPPORT,
+    StatementKind.AUX,
+    StatementKind.CONF,
+    StatementKind.SUPPORT_GRADE,
+    StatementKind.GRADE,
+    StatementKind.END,
+)
 VALUES = {
-    Kind.SUPPORT: (0, 1),
-    Kind.AUX: (0, 1),
-    Kind.CONF: (1, 2, 3),
-    Kind.SUPPORT_GRADE: (0, 1, 2),
-    Kind.GRADE: (0, 1, 2),
-    Kind.END: (0, 1),
+    StatementKind.SUPPORT: (0, 1),
+    StatementKind.AUX: (0, 1),
+    StatementKind.CONF: (1, 2, 3),
+    StatementKind.SUPPORT_GRADE: (0, 1, 2),
+    StatementKind.GRADE: (0, 1, 2),
+    StatementKind.END: (0, 1),
 }
 # So many words of liars in one run, at most: a run has to end.
 LIES_MAX = 150
@@ -41,7 +48,11 @@ def noise(liars: Sequence[int]) -> Lies:
         left[0] -= 1
         kind, liar = random.choice(KINDS), random.choice(liars)
         to = random.choice(tuple(net.robots))
-        round_ = 0 if kind is Kind.END else max(0, net[to].round + random.choice((-1, 0, 0, 0, 1)))
+        round_ = (
+            0
+            if kind is StatementKind.END
+            else max(0, net[to].round + random.choice((-1, 0, 0, 0, 1)))
+        )
         net.tell(liar, to, (kind, round_, random.choice(VALUES[kind])))
         if random.random() < 0.2:
             net.tell(liar, to, (None, round_, random.choice((b'none', share_of(liar, round_)))))
@@ -58,7 +69,7 @@ def against_each(liars: Sequence[int]) -> Lies:
             for liar in liars:
                 if kind is None:
                     net.lie(liar, (None, round_, share_of(liar, round_)), (robot,))
-                elif kind is Kind.CONF:
+                elif kind is StatementKind.CONF:
                     net.lie(liar, (kind, round_, {1: 2, 2: 1, 3: 3}[value]), (robot,))
                 else:
                     net.lie(liar, (kind, round_, 1 - value if value <= 1 else 2), (robot,))

@@ -13,8 +13,8 @@ from random import Random
 
 from swarm_consensus.protocols.agreement.binary import BinaryAgreement
 from swarm_consensus.protocols.agreement.graded import GradedAgreement
-from swarm_consensus.protocols.agreement.messages import Kind, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice, members
 
 ABOUT = 0
@@ -23,7 +23,7 @@ ROBOTS = 7
 Binary = BinaryAgreement | GradedAgreement
 Make = Callable[[int, Voice], Binary]
 # (kind, round, value), or (None, round, share)
-Word = tuple[Kind | None, int, int | bytes]
+Word = tuple[StatementKind | None, int, int | bytes]
 # Which of so many waiting words arrives next.
 Order = Callable[[int], int]
 
@@ -268,14 +268,14 @@ class BinaryNet:
         )
 
 
-def common(thresholds: Thresholds, sides: Callable[[int], int], **seams: object) -> Make:
+def common(thresholds: QuorumSizes, sides: Callable[[int], int], **seams: object) -> Make:
     """Agreements by a common coin that shows these sides."""
     return lambda me, voice: BinaryAgreement(
         thresholds, me, ABOUT, voice, IdealCoin(me, thresholds.faults, sides), **seams
     )
 
 
-def graded(thresholds: Thresholds, random: Random) -> Make:
+def graded(thresholds: QuorumSizes, random: Random) -> Make:
     """Agreements by local coins."""
     return lambda me, voice: GradedAgreement(
         thresholds, me, ABOUT, voice, Random(random.getrandbits(64))

@@ -10,12 +10,12 @@ from subset_net import SubsetNet
 
 from swarm_consensus.protocols.agreement.coin import fixed_coin
 from swarm_consensus.protocols.agreement.messages import Piece
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 
-FOUR = Thresholds(4, 1, True)
-SEVEN = Thresholds(7, 2, True)
-THREE_CRASH = Thresholds(3, 1, False)
-FIVE_CRASH = Thresholds(5, 2, False)
+FOUR = QuorumSizes(4, 1, True)
+SEVEN = QuorumSizes(7, 2, True)
+THREE_CRASH = QuorumSizes(3, 1, False)
+FIVE_CRASH = QuorumSizes(5, 2, False)
 REBOOTS_MAX = 6
 
 

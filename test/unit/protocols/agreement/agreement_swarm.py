@@ -20,9 +20,9 @@ from swarm_consensus.protocols.agreement.agreement import Agreement
 from swarm_consensus.protocols.agreement.broadcast import digest
 from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.effects import (
+    AgreementEffects,
     CaughtUp,
     Decided,
-    Effects,
     InputKept,
     Kept,
     SaidKept,
@@ -30,11 +30,11 @@ from swarm_consensus.protocols.agreement.effects import (
     input_key,
 )
 from swarm_consensus.protocols.agreement.messages import (
-    Kind,
     Message,
     OutcomeNotification,
     Piece,
     Statement,
+    StatementKind,
 )
 from swarm_consensus.protocols.agreement.slots import slots
 from swarm_consensus.protocols.agreement.voice import members
@@ -77,7 +77,7 @@ def filled(statement: Statement) -> dict[object, object]:
 def binds(slot: object) -> bool:
     """Return whether a robot that forgot a slot could fill it otherwise (voice.py)."""
     assert isinstance(slot, tuple)
-    return slot[0] in ('echo', Kind.AUX, Kind.CONF, Kind.GRADE)
+    return slot[0] in ('echo', StatementKind.AUX, StatementKind.CONF, StatementKind.GRADE)
 
 
 def judged(before: bytes, decided: Decided) -> bytes:
@@ -228,7 +228,7 @@ class Swarm:
             return
         self.boot(robot.name)
 
-    def _keep(self, robot: Robot, effects: Effects) -> None:
+    def _keep(self, robot: Robot, effects: AgreementEffects) -> None:
         for key, kept in effects.keep:
             if kept is None:
                 robot.disk.pop(key, None)
@@ -289,7 +289,7 @@ class Swarm:
                 (e, digest(o)) for (s, e), o in robot.ended.items() if s == message.subject
             }, told
 
-    def _tell(self, robot: Robot, effects: Effects) -> None:
+    def _tell(self, robot: Robot, effects: AgreementEffects) -> None:
         for opened in effects.opened:
             delay = self.random.choice((0, 0, 1, 4))
             robot.to_propose[opened.subject, opened.epoch] = self.now + delay

@@ -15,7 +15,7 @@ from agreement_net import Order
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
 from swarm_consensus.protocols.agreement.messages import Piece, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 
 PIECES = PieceRules(value_bytes_max=64, piece_bytes=8)
@@ -66,7 +66,7 @@ class SubsetNet:
 
     def __init__(
         self,
-        thresholds: Thresholds,
+        thresholds: QuorumSizes,
         honest: Sequence[int],
         *,
         common: bool,

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.protocols.agreement.config import AgreementConfig
-from swarm_consensus.protocols.agreement.errors import ConfigError
+from swarm_consensus.protocols.agreement.errors import AgreementConfigError
 from swarm_consensus.protocols.agreement.messages import PIECES_MAX, ROBOTS_MAX
 
 FOUR = ('a', 'b', 'c', 'd')
@@ -45,6 +45,6 @@ def test_the_defaults_hold() -> None:
     ],
 )
 def test_what_is_wrong_is_said(changes: dict[str, Any], words: str) -> None:
-    with pytest.raises(ConfigError) as caught:
+    with pytest.raises(AgreementConfigError) as caught:
         config(**changes)
     assert words in str(caught.value)

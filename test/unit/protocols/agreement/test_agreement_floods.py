@@ -12,7 +12,6 @@ from swarm_consensus.protocols.agreement.catch_up import CLAIMS_MAX, TOLD_BYTES_
 from swarm_consensus.protocols.agreement.instance import EVIDENCE_MAX
 from swarm_consensus.protocols.agreement.messages import (
     STANDINGS_MAX,
-    Kind,
     Message,
     OutcomeNotification,
     OutcomeWanted,
@@ -21,6 +20,7 @@ from swarm_consensus.protocols.agreement.messages import (
     Standings,
     StandingsWanted,
     Statement,
+    StatementKind,
 )
 from swarm_consensus.protocols.agreement.telling import BYTES_A_TICK, TOLD_MAX
 from swarm_consensus.protocols.agreement.voice import mask_of
@@ -60,11 +60,11 @@ class Flood:
     def place(self) -> int:
         return self.random.choice((LIAR, LIAR, self.random.randrange(self.robots), 200))
 
-    def vote(self) -> tuple[Kind, int, int, bytes]:
+    def vote(self) -> tuple[StatementKind, int, int, bytes]:
         random = self.random
         round_ = random.choice((0, 0, 1, 2, 5, 60, 9999))
         mask = mask_of(random.sample(range(self.robots), random.randint(1, self.robots)))
-        return random.choice(tuple(Kind)), round_, random.randrange(4), mask
+        return random.choice(tuple(StatementKind)), round_, random.randrange(4), mask
 
     def statement(self) -> Statement:
         random = self.random

@@ -8,7 +8,7 @@ from test_slots import CONTRADICTIONS
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
 from swarm_consensus.protocols.agreement.effects import Contradiction
-from swarm_consensus.protocols.agreement.messages import Kind, Message, Statement
+from swarm_consensus.protocols.agreement.messages import Message, Statement, StatementKind
 from swarm_consensus.protocols.agreement.slots import contradiction
 from swarm_consensus.protocols.agreement.voice import mask_of
 
@@ -46,9 +46,9 @@ def test_two_inputs_are_evidence() -> None:
 
 def test_repetitions_do_not_crowd_out_the_evidence() -> None:
     swarm = Swarm(1, honest=range(3))
-    honest = Statement('s', 1, True, votes=((Kind.AUX, 0, 0, mask_of([1])),))
-    late = Statement('s', 1, True, votes=((Kind.AUX, 0, 0, mask_of([1, 2])),))
-    lie = Statement('s', 1, False, votes=((Kind.AUX, 0, 1, mask_of([2])),))
+    honest = Statement('s', 1, True, votes=((StatementKind.AUX, 0, 0, mask_of([1])),))
+    late = Statement('s', 1, True, votes=((StatementKind.AUX, 0, 0, mask_of([1, 2])),))
+    lie = Statement('s', 1, False, votes=((StatementKind.AUX, 0, 1, mask_of([2])),))
     found = hear(swarm, *[honest] * 500, late, lie)
     assert [each.first for each in found] == [(late, 'frame 500')]
 
@@ -81,7 +81,7 @@ def test_a_muted_robot_counts_as_stopped() -> None:
 
 def test_masks_of_robots_that_are_not_there_are_passed_over() -> None:
     swarm = Swarm(1, honest=range(3))
-    wide = Statement('s', 1, True, votes=((Kind.SUPPORT, 0, 0, bytes(31) + b'\1'),))
+    wide = Statement('s', 1, True, votes=((StatementKind.SUPPORT, 0, 0, bytes(31) + b'\1'),))
     hear(swarm, wide)
     assert swarm.robots['r00'].up.dropped == {'NO_SUCH_ROBOT': 1}
     assert swarm.robots['r00'].up.under_way == 0

@@ -17,10 +17,10 @@ from random import Random
 from agreement_net import BinaryNet, Word, coin_of, common, first_in_first_out, share_of
 import pytest
 
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 
-FOUR = Thresholds(4, 1, True)
+FOUR = QuorumSizes(4, 1, True)
 # A0 and A1 want the same; B wants the other side.
 A0, A1, B, LIAR = range(4)
 A = (A0, A1)
@@ -66,7 +66,10 @@ class Adversary:
         :returns: the coin of the round, or None where nobody has shown it.
         """
         b_wants = 1 - a_wants
-        for_a, for_b = (Kind.SUPPORT, round_, a_wants), (Kind.SUPPORT, round_, b_wants)
+        for_a, for_b = (
+            (StatementKind.SUPPORT, round_, a_wants),
+            (StatementKind.SUPPORT, round_, b_wants),
+        )
         tell = self.net.tell
         # A0 sees f + 1 supporters of B's side: B and the liar. It holds to that.
         tell(LIAR, A0, for_b)
@@ -79,27 +82,29 @@ class Adversary:
         for robot in A:
             tell(LIAR, robot, for_a)
             tell(LIAR, robot, for_b)
-            tell(LIAR, robot, (Kind.AUX, round_, a_wants))
-        self.hand_over(A, A, (Kind.AUX, round_, a_wants), (Kind.AUX, round_, b_wants))
+            tell(LIAR, robot, (StatementKind.AUX, round_, a_wants))
+        self.hand_over(
+            A, A, (StatementKind.AUX, round_, a_wants), (StatementKind.AUX, round_, b_wants)
+        )
         # Against CONF: both of A have to see three such words, the liar's among them.
         for robot in A:
-            tell(LIAR, robot, (Kind.CONF, round_, BOTH))
-        self.hand_over(A, A, *((Kind.CONF, round_, saw) for saw in (1, 2, 3)))
+            tell(LIAR, robot, (StatementKind.CONF, round_, BOTH))
+        self.hand_over(A, A, *((StatementKind.CONF, round_, saw) for saw in (1, 2, 3)))
         side = self.look_at_the_coin(round_)
         if side is None:
             return None
         # B has seen nothing of this round yet. It is made to see what the coin does not show.
         against = 1 - side
-        tell(LIAR, B, (Kind.SUPPORT, round_, against))
-        self.hand_over(A, (B,), (Kind.SUPPORT, round_, against))
-        tell(LIAR, B, (Kind.AUX, round_, against))
-        self.hand_over(A, (B,), (Kind.AUX, round_, against))
-        tell(LIAR, B, (Kind.CONF, round_, 1 << against))
+        tell(LIAR, B, (StatementKind.SUPPORT, round_, against))
+        self.hand_over(A, (B,), (StatementKind.SUPPORT, round_, against))
+        tell(LIAR, B, (StatementKind.AUX, round_, against))
+        self.hand_over(A, (B,), (StatementKind.AUX, round_, against))
+        tell(LIAR, B, (StatementKind.CONF, round_, 1 << against))
         # The rest of the round arrives, too: no message is kept for ever. What the next round
         # has to say waits for its turn.
         tell(LIAR, B, (None, round_, share_of(LIAR, round_)))
         self.net.deliver(
-            lambda sender, listener, word: word[1] == round_ and word[0] is not Kind.END
+            lambda sender, listener, word: word[1] == round_ and word[0] is not StatementKind.END
         )
         return side
 
@@ -108,7 +113,7 @@ def goes_apart(net: BinaryNet, round_: int, a_wants: int) -> bool:
     """The three enter a round as they entered the first: A with a side, B with the other."""
     waiting = {(sender, seat.index, word) for sender, seat, word in net.waiting}
     fresh = {
-        (sender, listener, (Kind.SUPPORT, round_, side))
+        (sender, listener, (StatementKind.SUPPORT, round_, side))
         for sender, side in ((A0, a_wants), (A1, a_wants), (B, 1 - a_wants))
         for listener in (A0, A1, B)
         if sender != listener
@@ -172,13 +177,20 @@ def test_with_CONF_the_same_attack_fails_for_every_coin(a_wants: int) -> None:
 
 
 def sides_gone_on_with(net: BinaryNet, round_: int) -> set[int]:
-    return {word[2] for _, word in net.said if word[0] is Kind.SUPPORT and word[1] == round_ + 1}
+    return {
+        word[2]
+        for _, word in net.said
+        if word[0] is StatementKind.SUPPORT and word[1] == round_ + 1
+    }
 
 
 def lie(random: Random, net: BinaryNet, to: int, sides: tuple[int, ...]) -> None:
     """Tell a robot something about these sides in round 0."""
-    kind, side = random.choice((Kind.SUPPORT, Kind.AUX, Kind.CONF)), random.choice(sides)
-    value = random.choice((1 << side, BOTH)) if kind is Kind.CONF else side
+    kind, side = (
+        random.choice((StatementKind.SUPPORT, StatementKind.AUX, StatementKind.CONF)),
+        random.choice(sides),
+    )
+    value = random.choice((1 << side, BOTH)) if kind is StatementKind.CONF else side
     net.tell(LIAR, to, (kind, 0, value))
 
 

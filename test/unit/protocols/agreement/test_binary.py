@@ -24,15 +24,15 @@ import pytest
 
 from swarm_consensus.protocols.agreement.binary import BinaryAgreement
 from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.rounds import ROUNDS_AHEAD
 from swarm_consensus.protocols.agreement.voice import Voice
 
-FOUR = Thresholds(4, 1, True)
-SEVEN = Thresholds(7, 2, True)
+FOUR = QuorumSizes(4, 1, True)
+SEVEN = QuorumSizes(7, 2, True)
 BOTH = 3
-END = (Kind.END, 0, 1)
+END = (StatementKind.END, 0, 1)
 
 
 class Robot:
@@ -40,7 +40,7 @@ class Robot:
 
     def __init__(
         self,
-        thresholds: Thresholds = FOUR,
+        thresholds: QuorumSizes = FOUR,
         coin: Callable[[int], int] = lambda round_: 1,
         **seams: object,
     ) -> None:
@@ -49,11 +49,11 @@ class Robot:
             thresholds, 0, ABOUT, self.voice, IdealCoin(0, thresholds.faults, coin), **seams
         )
 
-    def hear(self, kind: Kind, round_: int, value: int, *senders: int) -> None:
+    def hear(self, kind: StatementKind, round_: int, value: int, *senders: int) -> None:
         for sender in senders:
             assert self.node.receive(sender, kind, round_, value)
 
-    def said(self, kind: Kind, round_: int = 0) -> list[int]:
+    def said(self, kind: StatementKind, round_: int = 0) -> list[int]:
         return [value for k, r, value in self.voice.votes(ABOUT) if (k, r) == (kind, round_)]
 
     @property
@@ -65,83 +65,83 @@ class Robot:
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_a_side_is_supported_once_f_plus_1_do_and_not_before(thresholds: Thresholds) -> None:
+def test_a_side_is_supported_once_f_plus_1_do_and_not_before(thresholds: QuorumSizes) -> None:
     robot = Robot(thresholds)
     robot.node.propose(0)
     for sender in range(1, thresholds.faults + 1):
-        robot.hear(Kind.SUPPORT, 0, 1, sender)
-        assert robot.said(Kind.SUPPORT) == [0]
-    robot.hear(Kind.SUPPORT, 0, 1, thresholds.faults + 1)
-    assert robot.said(Kind.SUPPORT) == [0, 1]
+        robot.hear(StatementKind.SUPPORT, 0, 1, sender)
+        assert robot.said(StatementKind.SUPPORT) == [0]
+    robot.hear(StatementKind.SUPPORT, 0, 1, thresholds.faults + 1)
+    assert robot.said(StatementKind.SUPPORT) == [0, 1]
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_a_side_is_held_to_once_2f_plus_1_support_it(thresholds: Thresholds) -> None:
+def test_a_side_is_held_to_once_2f_plus_1_support_it(thresholds: QuorumSizes) -> None:
     robot = Robot(thresholds)
     robot.node.propose(1)
     # Its own support is one of them.
     for sender in range(1, 2 * thresholds.faults):
-        robot.hear(Kind.SUPPORT, 0, 1, sender)
-        assert robot.said(Kind.AUX) == []
-    robot.hear(Kind.SUPPORT, 0, 1, 2 * thresholds.faults)
-    assert robot.said(Kind.AUX) == [1]
+        robot.hear(StatementKind.SUPPORT, 0, 1, sender)
+        assert robot.said(StatementKind.AUX) == []
+    robot.hear(StatementKind.SUPPORT, 0, 1, 2 * thresholds.faults)
+    assert robot.said(StatementKind.AUX) == [1]
 
 
 def test_only_the_first_possible_side_is_held_to() -> None:
     robot = Robot()
     robot.node.propose(0)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2, 3)
-    assert robot.said(Kind.AUX) == [0] and robot.said(Kind.SUPPORT) == [0, 1]
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3)
+    assert robot.said(StatementKind.AUX) == [0] and robot.said(StatementKind.SUPPORT) == [0, 1]
 
 
 def test_who_holds_to_a_side_that_is_not_possible_here_is_not_counted_until_it_is() -> None:
     robot = Robot()
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2)
-    robot.hear(Kind.AUX, 0, 1, 1)
-    robot.hear(Kind.AUX, 0, 0, 2)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
+    robot.hear(StatementKind.AUX, 0, 1, 1)
+    robot.hear(StatementKind.AUX, 0, 0, 2)
     assert robot.node.round == 0
-    robot.hear(Kind.SUPPORT, 0, 0, 2, 3)
+    robot.hear(StatementKind.SUPPORT, 0, 0, 2, 3)
     # Both sides were seen, so round 1 begins with the coin's, 1.
-    assert (robot.node.round, robot.said(Kind.SUPPORT, 1)) == (1, [1])
+    assert (robot.node.round, robot.said(StatementKind.SUPPORT, 1)) == (1, [1])
 
 
 def test_one_side_seen_and_the_coin_the_same_decides() -> None:
     robot = Robot()
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2)
-    robot.hear(Kind.AUX, 0, 1, 1)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
+    robot.hear(StatementKind.AUX, 0, 1, 1)
     assert robot.node.decision is None
-    robot.hear(Kind.AUX, 0, 1, 2)
-    assert robot.node.decision == 1 and robot.said(Kind.END) == [1]
+    robot.hear(StatementKind.AUX, 0, 1, 2)
+    assert robot.node.decision == 1 and robot.said(StatementKind.END) == [1]
 
 
 def test_one_side_seen_and_the_coin_the_other_goes_on_with_what_was_seen() -> None:
     robot = Robot()
     robot.node.propose(0)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2)
-    robot.hear(Kind.AUX, 0, 0, 1, 2)
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
+    robot.hear(StatementKind.AUX, 0, 0, 1, 2)
     assert robot.node.decision is None
-    assert (robot.node.round, robot.said(Kind.SUPPORT, 1)) == (1, [0])
+    assert (robot.node.round, robot.said(StatementKind.SUPPORT, 1)) == (1, [0])
 
 
 def both_possible(robot: Robot, round_: int) -> None:
-    robot.hear(Kind.SUPPORT, round_, 0, 1, 2, 3)
-    robot.hear(Kind.SUPPORT, round_, 1, 1, 2, 3)
+    robot.hear(StatementKind.SUPPORT, round_, 0, 1, 2, 3)
+    robot.hear(StatementKind.SUPPORT, round_, 1, 1, 2, 3)
 
 
 def test_no_share_is_given_before_n_minus_f_robots_said_what_they_saw() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(0)
     both_possible(robot, 0)
-    robot.hear(Kind.AUX, 0, 1, 1)
-    assert robot.said(Kind.CONF) == []
-    robot.hear(Kind.AUX, 0, 1, 2)
-    assert robot.said(Kind.CONF) == [BOTH] and robot.shares == []
-    robot.hear(Kind.CONF, 0, 2, 1)
+    robot.hear(StatementKind.AUX, 0, 1, 1)
+    assert robot.said(StatementKind.CONF) == []
+    robot.hear(StatementKind.AUX, 0, 1, 2)
+    assert robot.said(StatementKind.CONF) == [BOTH] and robot.shares == []
+    robot.hear(StatementKind.CONF, 0, 2, 1)
     assert robot.shares == []
-    robot.hear(Kind.CONF, 0, 2, 2)
+    robot.hear(StatementKind.CONF, 0, 2, 2)
     assert robot.shares == [0]
 
 
@@ -149,32 +149,32 @@ def test_CONF_says_what_was_seen_and_not_all_that_is_possible() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(0)
     both_possible(robot, 0)
-    robot.hear(Kind.AUX, 0, 0, 1, 2)
-    assert robot.said(Kind.CONF) == [1]
+    robot.hear(StatementKind.AUX, 0, 0, 1, 2)
+    assert robot.said(StatementKind.CONF) == [1]
 
 
 def test_of_sides_that_are_not_possible_here_no_CONF_is_counted() -> None:
     robot = Robot(fixed=lambda round_: None)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2)
-    robot.hear(Kind.AUX, 0, 1, 1, 2)
-    robot.hear(Kind.CONF, 0, BOTH, 1)
-    robot.hear(Kind.CONF, 0, 1, 2)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2)
+    robot.hear(StatementKind.CONF, 0, BOTH, 1)
+    robot.hear(StatementKind.CONF, 0, 1, 2)
     assert robot.shares == []
-    robot.hear(Kind.SUPPORT, 0, 0, 2, 3)
+    robot.hear(StatementKind.SUPPORT, 0, 0, 2, 3)
     assert robot.shares == [0]
 
 
 def test_what_n_minus_f_robots_saw_alone_is_decided_though_this_one_saw_both() -> None:
     robot = Robot(SEVEN, fixed=lambda round_: None)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, *range(1, 7))
-    robot.hear(Kind.SUPPORT, 0, 0, *range(1, 7))
-    robot.hear(Kind.AUX, 0, 1, 1, 2, 3)
-    robot.hear(Kind.AUX, 0, 0, 4)
-    assert robot.said(Kind.CONF) == [BOTH]
-    robot.hear(Kind.CONF, 0, 2, 1, 2, 3)
-    robot.hear(Kind.CONF, 0, BOTH, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 1, *range(1, 7))
+    robot.hear(StatementKind.SUPPORT, 0, 0, *range(1, 7))
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3)
+    robot.hear(StatementKind.AUX, 0, 0, 4)
+    assert robot.said(StatementKind.CONF) == [BOTH]
+    robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3)
+    robot.hear(StatementKind.CONF, 0, BOTH, 4)
     for sender in (1, 2):
         robot.node.receive_share(sender, 0, share_of(sender, 0))
     # Four saw 1 alone, and two both: the coin's side is gone on with, and nothing decided.
@@ -182,30 +182,30 @@ def test_what_n_minus_f_robots_saw_alone_is_decided_though_this_one_saw_both() -
 
     robot = Robot(SEVEN, fixed=lambda round_: None)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, *range(1, 7))
-    robot.hear(Kind.SUPPORT, 0, 0, *range(1, 7))
-    robot.hear(Kind.CONF, 0, 2, 1, 2, 3, 4, 5)
-    robot.hear(Kind.AUX, 0, 1, 1, 2, 3)
-    robot.hear(Kind.AUX, 0, 0, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 1, *range(1, 7))
+    robot.hear(StatementKind.SUPPORT, 0, 0, *range(1, 7))
+    robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4, 5)
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3)
+    robot.hear(StatementKind.AUX, 0, 0, 4)
     for sender in (1, 2):
         robot.node.receive_share(sender, 0, share_of(sender, 0))
-    assert robot.said(Kind.CONF) == [BOTH] and robot.node.decision == 1
+    assert robot.said(StatementKind.CONF) == [BOTH] and robot.node.decision == 1
 
 
 def test_in_rounds_whose_coin_is_fixed_nobody_says_CONF_or_gives_a_share() -> None:
     assert [fixed_coin(round_) for round_ in range(7)] == [1, 0, None, 1, 0, None, 1]
     net = BinaryNet(common(FOUR, coin_of(Random(5))), {0: 0, 1: 1, 2: 0, 3: 1})
     net.run(shuffled(Random(5)))
-    rounds = {word[1] for _, word in net.said if word[0] in (None, Kind.CONF)}
+    rounds = {word[1] for _, word in net.said if word[0] in (None, StatementKind.CONF)}
     assert all(fixed_coin(round_) is None for round_ in rounds)
 
 
 def up_to_the_coin() -> Robot:
     robot = Robot(SEVEN, fixed=lambda round_: None)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.CONF, 0, 2, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4)
     assert robot.shares == [0] and robot.node.decision is None
     return robot
 
@@ -232,9 +232,9 @@ def test_shares_are_checked_when_the_coin_is_needed_and_no_more_of_them_than_it_
         robot.node.receive_share(sender, 0, share_of(sender, 0))
     assert robot.node.refused_shares == 0
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.CONF, 0, 2, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4)
     assert robot.node.decision == 1 and robot.node.refused_shares == 1
 
 
@@ -245,9 +245,9 @@ def test_the_first_share_of_a_robot_is_kept() -> None:
         robot.node.receive_share(sender, 0, share_of(sender, 0))
         robot.node.receive_share(sender, 0, b'other')
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.CONF, 0, 2, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.CONF, 0, 2, 1, 2, 3, 4)
     assert robot.node.decision == 1 and robot.node.refused_shares == 0
 
 
@@ -261,35 +261,35 @@ def test_f_plus_1_ENDs_decide_and_f_do_not() -> None:
     robot.hear(*END, 1)
     assert robot.node.decision is None, 'one robot counts once'
     robot.hear(*END, 3)
-    assert robot.node.decision == 1 and robot.said(Kind.END) == [1]
+    assert robot.node.decision == 1 and robot.said(StatementKind.END) == [1]
 
 
 def test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come() -> None:
     robot = Robot(SEVEN, coin=lambda round_: 0, fixed=lambda round_: None)
     robot.hear(*END, 1, 2)
     robot.node.propose(1)
-    assert robot.said(Kind.SUPPORT) == [1] and robot.said(Kind.AUX) == []
+    assert robot.said(StatementKind.SUPPORT) == [1] and robot.said(StatementKind.AUX) == []
     for round_ in (0, 1):
-        robot.hear(Kind.SUPPORT, round_, 1, 3, 4)
-        assert robot.said(Kind.AUX, round_) == [1]
-        robot.hear(Kind.AUX, round_, 1, 3, 4)
-        assert robot.said(Kind.CONF, round_) == [2]
-        robot.hear(Kind.CONF, round_, 2, 3, 4)
+        robot.hear(StatementKind.SUPPORT, round_, 1, 3, 4)
+        assert robot.said(StatementKind.AUX, round_) == [1]
+        robot.hear(StatementKind.AUX, round_, 1, 3, 4)
+        assert robot.said(StatementKind.CONF, round_) == [2]
+        robot.hear(StatementKind.CONF, round_, 2, 3, 4)
         assert robot.shares == list(range(round_ + 1))
         for sender in (3, 4):
             robot.node.receive_share(sender, round_, share_of(sender, round_))
         # The coin shows 0: on with 1.
-        assert robot.said(Kind.SUPPORT, round_ + 1) == [1]
+        assert robot.said(StatementKind.SUPPORT, round_ + 1) == [1]
 
 
 def test_END_does_not_count_beside_what_the_same_robot_said_in_that_round() -> None:
     robot = Robot(SEVEN)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2, 3, 4)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 0, 1, 2)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 0, 1, 2)
     robot.hear(*END, 1, 2)
-    robot.hear(Kind.AUX, 0, 1, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 1, 3, 4)
     # 1, 2 hold to 0 and 0, 3, 4 to 1: both sides were seen, and nothing is decided.
     assert (robot.node.round, robot.node.decision) == (1, None)
 
@@ -298,9 +298,9 @@ def test_f_ENDs_alone_have_nobody_support_their_side() -> None:
     robot = Robot(SEVEN)
     robot.hear(*END, 1, 2)
     robot.node.propose(0)
-    assert robot.said(Kind.SUPPORT) == [0]
-    robot.hear(Kind.SUPPORT, 0, 1, 3)
-    assert robot.said(Kind.SUPPORT) == [0, 1]
+    assert robot.said(StatementKind.SUPPORT) == [0]
+    robot.hear(StatementKind.SUPPORT, 0, 1, 3)
+    assert robot.said(StatementKind.SUPPORT) == [0, 1]
 
 
 # -- what contradicts, and what is none of this agreement -----------------------------------------
@@ -309,14 +309,14 @@ def test_f_ENDs_alone_have_nobody_support_their_side() -> None:
 @pytest.mark.parametrize(
     ('first', 'second'),
     [
-        ((Kind.AUX, 0, 0), (Kind.AUX, 0, 1)),
-        ((Kind.CONF, 3, 1), (Kind.CONF, 3, 2)),
-        ((Kind.CONF, 3, 3), (Kind.CONF, 3, 2)),
-        ((Kind.END, 0, 0), (Kind.END, 0, 1)),
+        ((StatementKind.AUX, 0, 0), (StatementKind.AUX, 0, 1)),
+        ((StatementKind.CONF, 3, 1), (StatementKind.CONF, 3, 2)),
+        ((StatementKind.CONF, 3, 3), (StatementKind.CONF, 3, 2)),
+        ((StatementKind.END, 0, 0), (StatementKind.END, 0, 1)),
     ],
 )
 def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
-    first: tuple[Kind, int, int], second: tuple[Kind, int, int]
+    first: tuple[StatementKind, int, int], second: tuple[StatementKind, int, int]
 ) -> None:
     robot = Robot()
     assert robot.node.receive(1, *first)
@@ -328,24 +328,26 @@ def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
 
 def test_both_sides_may_be_supported() -> None:
     robot = Robot()
-    assert robot.node.receive(1, Kind.SUPPORT, 0, 0) and robot.node.receive(1, Kind.SUPPORT, 0, 1)
+    assert robot.node.receive(1, StatementKind.SUPPORT, 0, 0) and robot.node.receive(
+        1, StatementKind.SUPPORT, 0, 1
+    )
 
 
 @pytest.mark.parametrize(
     'word',
     [
-        (Kind.SUPPORT, 0, 2),
-        (Kind.AUX, 0, 2),
-        (Kind.AUX, 0, 3),
-        (Kind.CONF, 0, 0),
-        (Kind.SUPPORT_GRADE, 0, 0),
-        (Kind.GRADE, 0, 1),
-        (Kind.END, 0, 2),
-        (Kind.END, 0, 3),
+        (StatementKind.SUPPORT, 0, 2),
+        (StatementKind.AUX, 0, 2),
+        (StatementKind.AUX, 0, 3),
+        (StatementKind.CONF, 0, 0),
+        (StatementKind.SUPPORT_GRADE, 0, 0),
+        (StatementKind.GRADE, 0, 1),
+        (StatementKind.END, 0, 2),
+        (StatementKind.END, 0, 3),
     ],
 )
 def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
-    word: tuple[Kind, int, int],
+    word: tuple[StatementKind, int, int],
 ) -> None:
     robot = Robot()
     robot.node.propose(0)
@@ -358,11 +360,11 @@ def test_words_far_ahead_are_not_remembered() -> None:
     robot = Robot()
     robot.node.propose(1)
     for round_ in (ROUNDS_AHEAD, ROUNDS_AHEAD + 1, 10_000):
-        assert robot.node.receive(1, Kind.AUX, round_, 0)
+        assert robot.node.receive(1, StatementKind.AUX, round_, 0)
         robot.node.receive_share(1, round_, b'none')
-    assert not robot.node.receive(1, Kind.AUX, ROUNDS_AHEAD, 1)
+    assert not robot.node.receive(1, StatementKind.AUX, ROUNDS_AHEAD, 1)
     # A robot that remembered it would call this a contradiction.
-    assert robot.node.receive(1, Kind.AUX, ROUNDS_AHEAD + 1, 1)
+    assert robot.node.receive(1, StatementKind.AUX, ROUNDS_AHEAD + 1, 1)
 
 
 # -- late robots ----------------------------------------------------------------------------------
@@ -371,16 +373,16 @@ def test_words_far_ahead_are_not_remembered() -> None:
 def test_support_is_given_in_rounds_that_are_over_here() -> None:
     robot = Robot(SEVEN)
     robot.node.propose(0)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 0, 1, 2, 3, 4)
-    assert robot.node.round == 1 and robot.said(Kind.SUPPORT) == [0]
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 2)
-    assert robot.said(Kind.SUPPORT) == [0]
-    robot.hear(Kind.SUPPORT, 0, 1, 3)
-    assert robot.said(Kind.SUPPORT) == [0, 1]
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 0, 1, 2, 3, 4)
+    assert robot.node.round == 1 and robot.said(StatementKind.SUPPORT) == [0]
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 2)
+    assert robot.said(StatementKind.SUPPORT) == [0]
+    robot.hear(StatementKind.SUPPORT, 0, 1, 3)
+    assert robot.said(StatementKind.SUPPORT) == [0, 1]
     # Nothing else is said there any more.
-    robot.hear(Kind.SUPPORT, 0, 1, 4, 5)
-    assert robot.said(Kind.AUX) == [0]
+    robot.hear(StatementKind.SUPPORT, 0, 1, 4, 5)
+    assert robot.said(StatementKind.AUX) == [0]
 
 
 def test_a_robot_that_hears_everything_late_goes_through_all_rounds_at_once() -> None:
@@ -401,7 +403,7 @@ def test_only_the_first_input_counts() -> None:
     robot = Robot()
     robot.node.propose(0)
     robot.node.propose(1)
-    assert robot.said(Kind.SUPPORT) == [0]
+    assert robot.said(StatementKind.SUPPORT) == [0]
 
 
 # -- all together ---------------------------------------------------------------------------------

@@ -15,10 +15,10 @@ from swarm_consensus.protocols.agreement.broadcast import (
     root_of,
 )
 from swarm_consensus.protocols.agreement.messages import PIECES_MAX, Piece
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice
 
-FOUR = Thresholds(4, 1, True)
+FOUR = QuorumSizes(4, 1, True)
 RULES = PieceRules(value_bytes_max=64, piece_bytes=4)
 PROPOSER = 3
 
@@ -27,7 +27,7 @@ class Robot(ReliableBroadcast):
     """One robot, alone with what a test tells it."""
 
     def __init__(
-        self, me: int = 0, thresholds: Thresholds = FOUR, proposer: int = PROPOSER
+        self, me: int = 0, thresholds: QuorumSizes = FOUR, proposer: int = PROPOSER
     ) -> None:
         self.voice = Voice('s', 1, thresholds.robots)
         super().__init__(thresholds, me, proposer, self.voice, RULES)
@@ -107,10 +107,11 @@ def test_of_a_value_that_is_here_in_part_the_rest_is_asked_for() -> None:
 
 
 @pytest.mark.parametrize(
-    ('thresholds', 'needed'), [(FOUR, 3), (Thresholds(5, 1, True), 4), (Thresholds(7, 2, True), 5)]
+    ('thresholds', 'needed'),
+    [(FOUR, 3), (QuorumSizes(5, 1, True), 4), (QuorumSizes(7, 2, True), 5)],
 )
 def test_more_than_half_of_n_plus_f_echoes_make_it_ready(
-    thresholds: Thresholds, needed: int
+    thresholds: QuorumSizes, needed: int
 ) -> None:
     rb = Robot(thresholds=thresholds)
     rb.hear('echo', A, *range(1, needed))
@@ -128,8 +129,8 @@ def test_its_own_echo_is_one_of_those() -> None:
     assert rb.ready == root(A)
 
 
-@pytest.mark.parametrize('thresholds', [FOUR, Thresholds(7, 2, True)])
-def test_f_plus_1_ready_robots_make_it_ready_and_f_do_not(thresholds: Thresholds) -> None:
+@pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(7, 2, True)])
+def test_f_plus_1_ready_robots_make_it_ready_and_f_do_not(thresholds: QuorumSizes) -> None:
     rb = Robot(thresholds=thresholds)
     rb.hear('ready', A, *range(1, thresholds.faults + 1))
     assert rb.ready is None
@@ -145,8 +146,8 @@ def test_nobody_is_ready_for_two_values() -> None:
     assert rb.ready == root(A)
 
 
-@pytest.mark.parametrize('thresholds', [FOUR, Thresholds(7, 2, True)])
-def test_2f_plus_1_ready_robots_deliver_it(thresholds: Thresholds) -> None:
+@pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(7, 2, True)])
+def test_2f_plus_1_ready_robots_deliver_it(thresholds: QuorumSizes) -> None:
     rb = Robot(thresholds=thresholds)
     rb.get(A)
     # Its own is one of them, from the (f + 1)th on.
@@ -272,7 +273,7 @@ def test_a_value_of_more_pieces_than_can_be_told_is_refused() -> None:
 
 # -- where robots only crash ----------------------------------------------------------------------
 
-FIVE_CRASH = Thresholds(5, 2, False)
+FIVE_CRASH = QuorumSizes(5, 2, False)
 
 
 def test_where_robots_only_crash_a_value_that_f_plus_1_hold_is_delivered() -> None:
@@ -312,7 +313,7 @@ def test_what_only_the_proposer_vouches_for_never_bars_the_way_to_what_others_ho
 
 
 def test_what_robots_are_ready_for_is_asked_for_before_what_more_robots_echo() -> None:
-    thresholds = Thresholds(10, 2, True)
+    thresholds = QuorumSizes(10, 2, True)
     other, value = sorted_by_root(b'aaaaa', b'bbbbb')
     rb = Robot(thresholds=thresholds)
     for sender in (1, 2, 3, 4, 5):
@@ -327,7 +328,7 @@ def test_what_robots_are_ready_for_is_asked_for_before_what_more_robots_echo() -
 def test_however_many_values_a_liar_spreads_the_one_that_is_delivered_has_room() -> None:
     # Far more robots than it takes to bear one liar: three values are echoed by f + 1 robots each,
     # a fourth was begun by the proposer, and the fifth is the one that all others deliver.
-    thresholds = Thresholds(16, 1, True)
+    thresholds = QuorumSizes(16, 1, True)
     rb = Robot(thresholds=thresholds, proposer=15)
     *spread, begun, value = (bytes([letter]) * 8 for letter in b'abcde')
     rb.receive_piece(15, cut(begun, 15)[0])

@@ -18,10 +18,10 @@ import pytest
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules, ReliableBroadcast
 from swarm_consensus.protocols.agreement.messages import Piece
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice
 
-FOUR = Thresholds(4, 1, True)
+FOUR = QuorumSizes(4, 1, True)
 RULES = PieceRules(value_bytes_max=64, piece_bytes=4)
 LIAR = 3
 A, B = b'a', b'b'
@@ -42,7 +42,9 @@ def root(value: bytes) -> bytes:
 class Net:
     """Honest robots, each with its part in the broadcast of one proposer."""
 
-    def __init__(self, honest: Sequence[int], proposer: int, thresholds: Thresholds = FOUR) -> None:
+    def __init__(
+        self, honest: Sequence[int], proposer: int, thresholds: QuorumSizes = FOUR
+    ) -> None:
         self.proposer = proposer
         self.voices = {robot: Voice('s', 1, thresholds.robots) for robot in honest}
         self.robots = {
@@ -199,8 +201,10 @@ def test_a_value_that_no_honest_robot_holds_is_never_delivered() -> None:
     assert net.hold_to_all_or_none() is None
 
 
-@pytest.mark.parametrize('thresholds', [Thresholds(3, 1, False), Thresholds(5, 2, False)])
-def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(thresholds: Thresholds) -> None:
+@pytest.mark.parametrize('thresholds', [QuorumSizes(3, 1, False), QuorumSizes(5, 2, False)])
+def test_where_robots_crash_a_delivered_value_reaches_all_that_stay(
+    thresholds: QuorumSizes,
+) -> None:
     outcomes = set()
     for seed in range(200):
         random = Random(seed)

@@ -11,13 +11,13 @@ from swarm_consensus.protocols.agreement.catch_up import CLAIMS_MAX
 from swarm_consensus.protocols.agreement.effects import SubjectKept
 from swarm_consensus.protocols.agreement.messages import (
     STANDINGS_MAX,
-    Kind,
     Message,
     OutcomeNotification,
     Piece,
     Standings,
     StandingsWanted,
     Statement,
+    StatementKind,
 )
 from swarm_consensus.protocols.agreement.voice import members
 
@@ -227,7 +227,8 @@ def test_who_was_told_the_outcome_still_helps_those_who_were_not(case: str) -> N
         if isinstance(message, Statement):
             # They never learn that the input of r00 is not in.
             return bool(message.settled) or any(
-                members(mask)[0] == 0 and (kind is Kind.END or (kind is Kind.AUX and round_))
+                members(mask)[0] == 0
+                and (kind is StatementKind.END or (kind is StatementKind.AUX and round_))
                 for kind, round_, _, mask in message.votes
             )
         return isinstance(message, OutcomeNotification)

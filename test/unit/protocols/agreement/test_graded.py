@@ -12,49 +12,49 @@ from hypothesis import strategies as st
 import pytest
 
 from swarm_consensus.protocols.agreement.graded import NEITHER, GradedAgreement
-from swarm_consensus.protocols.agreement.messages import Kind
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice
 
-FOUR = Thresholds(4, 1, True)
-SEVEN = Thresholds(7, 2, True)
-THREE_CRASH = Thresholds(3, 1, False)
-FIVE_CRASH = Thresholds(5, 2, False)
+FOUR = QuorumSizes(4, 1, True)
+SEVEN = QuorumSizes(7, 2, True)
+THREE_CRASH = QuorumSizes(3, 1, False)
+FIVE_CRASH = QuorumSizes(5, 2, False)
 
 
 class Robot:
     """Robot 0 of a swarm, alone with what a test tells it."""
 
-    def __init__(self, thresholds: Thresholds, seed: int = 1) -> None:
+    def __init__(self, thresholds: QuorumSizes, seed: int = 1) -> None:
         self.voice = Voice('s', 1, thresholds.robots)
         self.node = GradedAgreement(thresholds, 0, ABOUT, self.voice, Random(seed))
 
-    def hear(self, kind: Kind, round_: int, value: int, *senders: int) -> None:
+    def hear(self, kind: StatementKind, round_: int, value: int, *senders: int) -> None:
         for sender in senders:
             assert self.node.receive(sender, kind, round_, value)
 
-    def said(self, kind: Kind, round_: int = 0) -> list[int]:
+    def said(self, kind: StatementKind, round_: int = 0) -> list[int]:
         return [value for k, r, value in self.voice.votes(ABOUT) if (k, r) == (kind, round_)]
 
 
 # -- the rules with liars -------------------------------------------------------------------------
 
 
-def first_half(thresholds: Thresholds, *held: int) -> Robot:
+def first_half(thresholds: QuorumSizes, *held: int) -> Robot:
     """Robot 0 proposes 0; both sides are possible, and robots 1, 2, ... hold to these."""
     robot = Robot(thresholds)
     robot.node.propose(0)
     for side in (0, 1):
-        robot.hear(Kind.SUPPORT, 0, side, *range(1, thresholds.robots))
+        robot.hear(StatementKind.SUPPORT, 0, side, *range(1, thresholds.robots))
     for sender, side in enumerate(held, start=1):
-        robot.hear(Kind.AUX, 0, side, sender)
+        robot.hear(StatementKind.AUX, 0, side, sender)
     return robot
 
 
-@pytest.mark.parametrize('kind', [Kind.SUPPORT, Kind.SUPPORT_GRADE])
-def test_what_f_plus_1_support_is_supported_by_all_in_both_halves(kind: Kind) -> None:
-    robot = first_half(SEVEN, 0, 0, 0, 1) if kind is Kind.SUPPORT_GRADE else Robot(SEVEN)
-    value = 0 if kind is Kind.SUPPORT_GRADE else 1
+@pytest.mark.parametrize('kind', [StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE])
+def test_what_f_plus_1_support_is_supported_by_all_in_both_halves(kind: StatementKind) -> None:
+    robot = first_half(SEVEN, 0, 0, 0, 1) if kind is StatementKind.SUPPORT_GRADE else Robot(SEVEN)
+    value = 0 if kind is StatementKind.SUPPORT_GRADE else 1
     robot.hear(kind, 0, value, 1, 2)
     assert value not in robot.said(kind)
     robot.hear(kind, 0, value, 3)
@@ -63,70 +63,70 @@ def test_what_f_plus_1_support_is_supported_by_all_in_both_halves(kind: Kind) ->
 
 def test_what_n_minus_f_hold_to_comes_out_of_the_first_half() -> None:
     robot = first_half(SEVEN, 0, 0, 0)
-    assert robot.said(Kind.SUPPORT_GRADE) == []
-    robot.hear(Kind.AUX, 0, 0, 4)
-    assert robot.said(Kind.SUPPORT_GRADE) == [0]
+    assert robot.said(StatementKind.SUPPORT_GRADE) == []
+    robot.hear(StatementKind.AUX, 0, 0, 4)
+    assert robot.said(StatementKind.SUPPORT_GRADE) == [0]
 
 
 def test_neither_comes_out_where_n_minus_f_are_not_of_one_mind() -> None:
-    assert first_half(SEVEN, 0, 0, 0, 1).said(Kind.SUPPORT_GRADE) == [NEITHER]
+    assert first_half(SEVEN, 0, 0, 0, 1).said(StatementKind.SUPPORT_GRADE) == [NEITHER]
 
 
 def test_nothing_comes_out_twice_though_more_robots_speak() -> None:
     robot = first_half(SEVEN, 0, 0, 0, 1)
-    robot.hear(Kind.AUX, 0, 0, 5, 6)
-    assert robot.said(Kind.SUPPORT_GRADE) == [NEITHER]
+    robot.hear(StatementKind.AUX, 0, 0, 5, 6)
+    assert robot.said(StatementKind.SUPPORT_GRADE) == [NEITHER]
 
 
 def test_who_holds_to_what_is_not_possible_here_is_not_counted_until_it_is() -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2)
-    robot.hear(Kind.AUX, 0, 1, 1)
-    robot.hear(Kind.AUX, 0, 0, 2)
-    assert robot.said(Kind.SUPPORT_GRADE) == []
-    robot.hear(Kind.SUPPORT, 0, 1, 1, 3)
-    assert robot.said(Kind.SUPPORT_GRADE) == [NEITHER]
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2)
+    robot.hear(StatementKind.AUX, 0, 1, 1)
+    robot.hear(StatementKind.AUX, 0, 0, 2)
+    assert robot.said(StatementKind.SUPPORT_GRADE) == []
+    robot.hear(StatementKind.SUPPORT, 0, 1, 1, 3)
+    assert robot.said(StatementKind.SUPPORT_GRADE) == [NEITHER]
 
 
-def second_half(thresholds: Thresholds, *values: int) -> Robot:
+def second_half(thresholds: QuorumSizes, *values: int) -> Robot:
     """Neither came out at robot 0; these are possible in the second half."""
     robot = first_half(thresholds, *[0] * (thresholds.heard - 2), 1)
     for value in values:
-        robot.hear(Kind.SUPPORT_GRADE, 0, value, *range(1, thresholds.robots))
+        robot.hear(StatementKind.SUPPORT_GRADE, 0, value, *range(1, thresholds.robots))
     return robot
 
 
 def test_the_first_thing_that_is_possible_in_the_second_half_is_held_to() -> None:
-    assert second_half(FOUR, 0, NEITHER).said(Kind.GRADE) == [0]
-    assert second_half(FOUR, NEITHER, 0).said(Kind.GRADE) == [NEITHER]
+    assert second_half(FOUR, 0, NEITHER).said(StatementKind.GRADE) == [0]
+    assert second_half(FOUR, NEITHER, 0).said(StatementKind.GRADE) == [NEITHER]
 
 
 def test_a_side_that_n_minus_f_hold_to_in_the_second_half_is_decided() -> None:
     robot = second_half(FOUR, 1)
-    robot.hear(Kind.GRADE, 0, 1, 1)
+    robot.hear(StatementKind.GRADE, 0, 1, 1)
     assert robot.node.decision is None
-    robot.hear(Kind.GRADE, 0, 1, 2)
-    assert robot.node.decision == 1 and robot.said(Kind.END) == [1]
+    robot.hear(StatementKind.GRADE, 0, 1, 2)
+    assert robot.node.decision == 1 and robot.said(StatementKind.END) == [1]
 
 
 @pytest.mark.parametrize('thresholds', [FOUR, SEVEN])
-def test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(thresholds: Thresholds) -> None:
+def test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(thresholds: QuorumSizes) -> None:
     robot = second_half(thresholds, 0, NEITHER)
     for sender in range(1, thresholds.heard - 1):
-        robot.hear(Kind.GRADE, 0, 0, sender)
-    robot.hear(Kind.GRADE, 0, NEITHER, thresholds.heard - 1)
-    assert robot.said(Kind.GRADE) == [0]
-    assert (robot.node.decision, robot.said(Kind.SUPPORT, 1)) == (None, [0])
+        robot.hear(StatementKind.GRADE, 0, 0, sender)
+    robot.hear(StatementKind.GRADE, 0, NEITHER, thresholds.heard - 1)
+    assert robot.said(StatementKind.GRADE) == [0]
+    assert (robot.node.decision, robot.said(StatementKind.SUPPORT, 1)) == (None, [0])
 
 
 def test_whoever_hears_of_a_side_in_the_second_half_goes_on_with_it() -> None:
     # The coin of round 0 is 1, so only the side heard of can bring 0.
     robot = second_half(FOUR, NEITHER, 0)
-    robot.hear(Kind.GRADE, 0, NEITHER, 1)
-    robot.hear(Kind.GRADE, 0, 0, 2)
+    robot.hear(StatementKind.GRADE, 0, NEITHER, 1)
+    robot.hear(StatementKind.GRADE, 0, 0, 2)
     assert (robot.node.round, robot.node.decision) == (1, None)
-    assert robot.said(Kind.SUPPORT, 1) == [0]
+    assert robot.said(StatementKind.SUPPORT, 1) == [0]
 
 
 def test_where_all_had_neither_the_first_coins_are_fixed_and_the_third_is_the_own_one() -> None:
@@ -136,13 +136,13 @@ def test_where_all_had_neither_the_first_coins_are_fixed_and_the_third_is_the_ow
         robot.node.propose(0)
         for round_, side in enumerate((1, 0, None)):
             for value in (0, 1):
-                robot.hear(Kind.SUPPORT, round_, value, 1, 2, 3)
+                robot.hear(StatementKind.SUPPORT, round_, value, 1, 2, 3)
             for sender in (1, 2, 3):
-                robot.hear(Kind.AUX, round_, sender % 2, sender)
-            robot.hear(Kind.SUPPORT_GRADE, round_, NEITHER, 1, 2, 3)
-            robot.hear(Kind.GRADE, round_, NEITHER, 1, 2, 3)
+                robot.hear(StatementKind.AUX, round_, sender % 2, sender)
+            robot.hear(StatementKind.SUPPORT_GRADE, round_, NEITHER, 1, 2, 3)
+            robot.hear(StatementKind.GRADE, round_, NEITHER, 1, 2, 3)
             assert robot.node.round == round_ + 1
-            gone_on_with = robot.said(Kind.SUPPORT, round_ + 1)
+            gone_on_with = robot.said(StatementKind.SUPPORT, round_ + 1)
             if side is None:
                 thrown.update(gone_on_with)
             else:
@@ -152,35 +152,37 @@ def test_where_all_had_neither_the_first_coins_are_fixed_and_the_third_is_the_ow
 
 def test_neither_is_not_decided_and_no_END_stands_for_it() -> None:
     robot = second_half(FOUR, NEITHER)
-    robot.hear(Kind.GRADE, 0, NEITHER, 1, 2, 3)
-    assert robot.node.decision is None and robot.said(Kind.END) == []
-    assert not robot.node.receive(1, Kind.END, 0, NEITHER)
+    robot.hear(StatementKind.GRADE, 0, NEITHER, 1, 2, 3)
+    assert robot.node.decision is None and robot.said(StatementKind.END) == []
+    assert not robot.node.receive(1, StatementKind.END, 0, NEITHER)
 
 
 def test_END_counts_in_both_halves_of_the_rounds_that_come() -> None:
     robot = Robot(SEVEN)
-    robot.hear(Kind.END, 0, 1, 1, 2)
+    robot.hear(StatementKind.END, 0, 1, 1, 2)
     robot.node.propose(1)
-    robot.hear(Kind.SUPPORT, 0, 1, 3, 4)
-    assert robot.said(Kind.AUX) == [1]
-    robot.hear(Kind.AUX, 0, 1, 3, 4)
-    assert robot.said(Kind.SUPPORT_GRADE) == [1]
-    robot.hear(Kind.SUPPORT_GRADE, 0, 1, 3, 4)
-    assert robot.said(Kind.GRADE) == [1]
-    robot.hear(Kind.GRADE, 0, 1, 3)
+    robot.hear(StatementKind.SUPPORT, 0, 1, 3, 4)
+    assert robot.said(StatementKind.AUX) == [1]
+    robot.hear(StatementKind.AUX, 0, 1, 3, 4)
+    assert robot.said(StatementKind.SUPPORT_GRADE) == [1]
+    robot.hear(StatementKind.SUPPORT_GRADE, 0, 1, 3, 4)
+    assert robot.said(StatementKind.GRADE) == [1]
+    robot.hear(StatementKind.GRADE, 0, 1, 3)
     assert robot.node.decision is None
-    robot.hear(Kind.GRADE, 0, 1, 4)
+    robot.hear(StatementKind.GRADE, 0, 1, 4)
     assert robot.node.decision == 1
 
 
-@pytest.mark.parametrize(('kind', 'value'), [(Kind.SUPPORT, 1), (Kind.SUPPORT_GRADE, 0)])
-def test_support_is_given_in_rounds_that_are_over_here(kind: Kind, value: int) -> None:
+@pytest.mark.parametrize(
+    ('kind', 'value'), [(StatementKind.SUPPORT, 1), (StatementKind.SUPPORT_GRADE, 0)]
+)
+def test_support_is_given_in_rounds_that_are_over_here(kind: StatementKind, value: int) -> None:
     robot = Robot(SEVEN)
     robot.node.propose(0)
-    robot.hear(Kind.SUPPORT, 0, 0, 1, 2, 3, 4)
-    robot.hear(Kind.AUX, 0, 0, 1, 2, 3, 4)
-    robot.hear(Kind.SUPPORT_GRADE, 0, NEITHER, 1, 2, 3, 4)
-    robot.hear(Kind.GRADE, 0, NEITHER, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT, 0, 0, 1, 2, 3, 4)
+    robot.hear(StatementKind.AUX, 0, 0, 1, 2, 3, 4)
+    robot.hear(StatementKind.SUPPORT_GRADE, 0, NEITHER, 1, 2, 3, 4)
+    robot.hear(StatementKind.GRADE, 0, NEITHER, 1, 2, 3, 4)
     assert robot.node.round == 1
     before = robot.said(kind)
     robot.hear(kind, 0, 1, 1, 2)
@@ -192,23 +194,23 @@ def test_support_is_given_in_rounds_that_are_over_here(kind: Kind, value: int) -
 # -- the rules where robots only crash ------------------------------------------------------------
 
 
-def crash_first_half(thresholds: Thresholds, *held: int) -> Robot:
+def crash_first_half(thresholds: QuorumSizes, *held: int) -> Robot:
     """Robot 0 holds to the first of these, robots 1, 2, ... to the others."""
     robot = Robot(thresholds)
     robot.node.propose(held[0])
     for sender, side in enumerate(held[1:], start=1):
-        robot.hear(Kind.AUX, 0, side, sender)
+        robot.hear(StatementKind.AUX, 0, side, sender)
     return robot
 
 
 def test_where_robots_only_crash_nothing_is_filtered() -> None:
     robot = crash_first_half(FIVE_CRASH, 1)
-    assert robot.said(Kind.AUX) == [1] and robot.said(Kind.SUPPORT) == []
+    assert robot.said(StatementKind.AUX) == [1] and robot.said(StatementKind.SUPPORT) == []
 
 
 def test_more_than_half_of_all_robots_bring_a_side_out_of_the_first_half() -> None:
-    assert crash_first_half(FIVE_CRASH, 1, 1).said(Kind.GRADE) == []
-    assert crash_first_half(FIVE_CRASH, 1, 1, 1).said(Kind.GRADE) == [1]
+    assert crash_first_half(FIVE_CRASH, 1, 1).said(StatementKind.GRADE) == []
+    assert crash_first_half(FIVE_CRASH, 1, 1, 1).said(StatementKind.GRADE) == [1]
 
 
 def test_nobody_leaves_a_round_without_a_word_in_it() -> None:
@@ -231,9 +233,11 @@ def test_who_has_no_input_yet_decides_at_the_word_of_another() -> None:
 
 
 def test_half_of_all_robots_or_fewer_bring_neither_out() -> None:
-    assert crash_first_half(FIVE_CRASH, 1, 1, 0).said(Kind.GRADE) == [NEITHER]
+    assert crash_first_half(FIVE_CRASH, 1, 1, 0).said(StatementKind.GRADE) == [NEITHER]
     # Three of six are no majority, though they are more than the one that spoke against them.
-    assert crash_first_half(Thresholds(6, 2, False), 1, 1, 1, 0).said(Kind.GRADE) == [NEITHER]
+    assert crash_first_half(QuorumSizes(6, 2, False), 1, 1, 1, 0).said(StatementKind.GRADE) == [
+        NEITHER
+    ]
 
 
 @pytest.mark.parametrize(
@@ -251,18 +255,18 @@ def test_f_plus_1_words_of_a_side_decide_it_and_one_is_gone_on_with(
     own: int, grades: tuple[int, int], decision: int | None, round_: int, gone_on_with: list[int]
 ) -> None:
     robot = crash_first_half(FIVE_CRASH, 0, 0, 1 if own == NEITHER else 0)
-    assert robot.said(Kind.GRADE) == [own]
-    robot.hear(Kind.GRADE, 0, grades[0], 1)
+    assert robot.said(StatementKind.GRADE) == [own]
+    robot.hear(StatementKind.GRADE, 0, grades[0], 1)
     assert (robot.node.round, robot.node.decision) == (0, None)
-    robot.hear(Kind.GRADE, 0, grades[1], 2)
+    robot.hear(StatementKind.GRADE, 0, grades[1], 2)
     assert (robot.node.round, robot.node.decision) == (round_, decision)
-    assert robot.said(Kind.AUX, 1) == gone_on_with
+    assert robot.said(StatementKind.AUX, 1) == gone_on_with
 
 
 # -- what comes out of a half ---------------------------------------------------------------------
 
 
-def came_out(thresholds: Thresholds, me: int, own: int, heard: list[tuple[int, int]]) -> int:
+def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, int]]) -> int:
     """What the first half gives a robot that holds to a side and hears these of the others."""
     voice = Voice('s', 1, thresholds.robots)
     node = GradedAgreement(thresholds, me, ABOUT, voice, Random(1))
@@ -271,16 +275,16 @@ def came_out(thresholds: Thresholds, me: int, own: int, heard: list[tuple[int, i
         # Both sides are possible everywhere, the own one first.
         for side in (own, 1 - own):
             for sender in range(thresholds.robots):
-                node.receive(sender, Kind.SUPPORT, 0, side)
+                node.receive(sender, StatementKind.SUPPORT, 0, side)
     for sender, side in heard:
-        node.receive(sender, Kind.AUX, 0, side)
-    kind = Kind.SUPPORT_GRADE if thresholds.lies else Kind.GRADE
+        node.receive(sender, StatementKind.AUX, 0, side)
+    kind = StatementKind.SUPPORT_GRADE if thresholds.lies else StatementKind.GRADE
     (value,) = [value for k, r, value in voice.votes(ABOUT) if k is kind]
     return value
 
 
-@pytest.mark.parametrize('thresholds', [FOUR, Thresholds(5, 1, True), THREE_CRASH, FIVE_CRASH])
-def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: Thresholds) -> None:
+@pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(5, 1, True), THREE_CRASH, FIVE_CRASH])
+def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: QuorumSizes) -> None:
     liars = thresholds.faults if thresholds.lies else 0
     honest = range(thresholds.robots - liars)
     for held in product((0, 1), repeat=len(honest)):
@@ -297,11 +301,11 @@ def test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(thresholds: Th
         assert outs - {NEITHER} <= set(held)
 
 
-def sides_out_by_round(net: BinaryNet, kind: Kind) -> dict[int, set[int]]:
+def sides_out_by_round(net: BinaryNet, kind: StatementKind) -> dict[int, set[int]]:
     """The sides that came out of first halves, before anybody had decided."""
     sides: dict[int, set[int]] = {}
     for _, (said, round_, value) in net.said:
-        if said is Kind.END:
+        if said is StatementKind.END:
             break
         if said is kind and value != NEITHER:
             sides.setdefault(round_, set()).add(value)
@@ -331,7 +335,7 @@ def test_all_inputs_of_four_robots_end_in_agreement_against_a_liar(
         )
         if len(set(inputs)) == 1:
             assert net.hold_to_the_end() == inputs[0], seed
-        sides = sides_out_by_round(net, Kind.SUPPORT_GRADE)
+        sides = sides_out_by_round(net, StatementKind.SUPPORT_GRADE)
         assert all(len(out) == 1 for out in sides.values()), (seed, sides)
 
 
@@ -345,7 +349,9 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
 
 
 @pytest.mark.parametrize('thresholds', [THREE_CRASH, FIVE_CRASH])
-def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(thresholds: Thresholds) -> None:
+def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(
+    thresholds: QuorumSizes,
+) -> None:
     robots = range(thresholds.robots)
     for inputs in product((0, 1), repeat=thresholds.robots):
         for seed in range(6):
@@ -364,7 +370,7 @@ def test_all_inputs_end_in_agreement_where_robots_crash_at_any_word(thresholds: 
             assert {*net.acted_on, net.hold_to_the_end()} == {net.hold_to_the_end()}, (seed, inputs)
             if len(set(inputs)) == 1:
                 assert net.hold_to_the_end() == inputs[0], seed
-            sides = sides_out_by_round(net, Kind.GRADE)
+            sides = sides_out_by_round(net, StatementKind.GRADE)
             assert all(len(out) == 1 for out in sides.values()), (seed, sides)
 
 
@@ -398,14 +404,14 @@ def test_what_all_want_is_decided_in_the_first_round() -> None:
 @pytest.mark.parametrize(
     ('first', 'second'),
     [
-        ((Kind.AUX, 0, 0), (Kind.AUX, 0, 1)),
-        ((Kind.GRADE, 2, 0), (Kind.GRADE, 2, 1)),
-        ((Kind.GRADE, 2, NEITHER), (Kind.GRADE, 2, 1)),
-        ((Kind.END, 0, 0), (Kind.END, 0, 1)),
+        ((StatementKind.AUX, 0, 0), (StatementKind.AUX, 0, 1)),
+        ((StatementKind.GRADE, 2, 0), (StatementKind.GRADE, 2, 1)),
+        ((StatementKind.GRADE, 2, NEITHER), (StatementKind.GRADE, 2, 1)),
+        ((StatementKind.END, 0, 0), (StatementKind.END, 0, 1)),
     ],
 )
 def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
-    first: tuple[Kind, int, int], second: tuple[Kind, int, int]
+    first: tuple[StatementKind, int, int], second: tuple[StatementKind, int, int]
 ) -> None:
     robot = Robot(FOUR)
     assert robot.node.receive(1, *first)
@@ -417,16 +423,16 @@ def test_two_values_in_one_slot_are_told_apart_and_the_first_one_stays(
 @pytest.mark.parametrize(
     'word',
     [
-        (Kind.SUPPORT, 0, 2),
-        (Kind.AUX, 0, 2),
-        (Kind.CONF, 0, 1),
-        (Kind.SUPPORT_GRADE, 0, 3),
-        (Kind.GRADE, 0, 3),
-        (Kind.END, 0, 2),
+        (StatementKind.SUPPORT, 0, 2),
+        (StatementKind.AUX, 0, 2),
+        (StatementKind.CONF, 0, 1),
+        (StatementKind.SUPPORT_GRADE, 0, 3),
+        (StatementKind.GRADE, 0, 3),
+        (StatementKind.END, 0, 2),
     ],
 )
 def test_what_no_honest_robot_says_is_refused_and_changes_nothing(
-    word: tuple[Kind, int, int],
+    word: tuple[StatementKind, int, int],
 ) -> None:
     robot = Robot(FOUR)
     robot.node.propose(0)

@@ -15,15 +15,15 @@ from swarm_consensus.protocols.agreement.messages import (
     PIECES_MAX,
     ROBOTS_MAX,
     ROUNDS_MAX,
-    Kind,
     Piece,
     Statement,
+    StatementKind,
 )
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 
-FOUR = Thresholds(4, 1, True)
-CRASH = Thresholds(3, 1, False)
+FOUR = QuorumSizes(4, 1, True)
+CRASH = QuorumSizes(3, 1, False)
 
 VALUES = [b'', b'short', b'a value in more than one piece']
 places = st.one_of(st.integers(0, 4), st.just(ROBOTS_MAX - 1))
@@ -34,7 +34,8 @@ roots = st.one_of(
 )
 links = st.lists(st.tuples(places, roots), max_size=4).map(tuple)
 votes = st.lists(
-    st.tuples(st.sampled_from(Kind), rounds, st.integers(0, 3), st.binary(max_size=2)), max_size=8
+    st.tuples(st.sampled_from(StatementKind), rounds, st.integers(0, 3), st.binary(max_size=2)),
+    max_size=8,
 ).map(tuple)
 shares = st.lists(st.tuples(places, rounds, st.binary(max_size=4)), max_size=3).map(tuple)
 statements = st.builds(
@@ -126,7 +127,10 @@ def test_what_a_liar_has_a_robot_remember_is_bounded() -> None:
                 False,
                 ((0, value),),
                 ((0, value),),
-                ((Kind.SUPPORT, number, 0, b'\x0f'), (Kind.AUX, number, 1, b'\x0f')),
+                (
+                    (StatementKind.SUPPORT, number, 0, b'\x0f'),
+                    (StatementKind.AUX, number, 1, b'\x0f'),
+                ),
                 ((0, number, value),),
             ),
         )

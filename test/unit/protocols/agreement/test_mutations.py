@@ -23,8 +23,8 @@ from swarm_consensus.protocols.agreement import voice as voice_module
 from swarm_consensus.protocols.agreement.binary import BinaryAgreement
 from swarm_consensus.protocols.agreement.broadcast import ReliableBroadcast
 from swarm_consensus.protocols.agreement.graded import NEITHER, GradedAgreement
-from swarm_consensus.protocols.agreement.messages import Kind, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.subset import CommonSubset
 from swarm_consensus.protocols.agreement.voice import Voice
 
@@ -32,9 +32,9 @@ SEEDS_MAX = 1000
 Patch = pytest.MonkeyPatch
 
 
-def count(monkeypatch: Patch, name: str, wrong: Callable[[Thresholds], int]) -> None:
+def count(monkeypatch: Patch, name: str, wrong: Callable[[QuorumSizes], int]) -> None:
     """Have all rules count to another number."""
-    monkeypatch.setattr(Thresholds, name, property(wrong))
+    monkeypatch.setattr(QuorumSizes, name, property(wrong))
 
 
 # -- the numbers ----------------------------------------------------------------------------------
@@ -72,14 +72,14 @@ def f_holders_are_enough(monkeypatch: Patch) -> None:
 
 
 def AUX_is_said_for_every_possible_side(monkeypatch: Patch) -> None:  # noqa: N802
-    monkeypatch.setattr(voice_module, '_REPEATING', voice_module._REPEATING | {Kind.AUX})
+    monkeypatch.setattr(voice_module, '_REPEATING', voice_module._REPEATING | {StatementKind.AUX})
     original = BinaryAgreement._look
 
     def look(node: BinaryAgreement, at: object) -> None:
         original(node, at)
         for side in (0, 1):
             if at.possible >> side & 1:
-                node._voice.vote(Kind.AUX, node._proposer, node.round, side)
+                node._voice.vote(StatementKind.AUX, node._proposer, node.round, side)
 
     monkeypatch.setattr(BinaryAgreement, '_look', look)
 
@@ -214,12 +214,12 @@ def rounds_that_are_over_here_get_no_support(monkeypatch: Patch) -> None:
         def receive(
             node: object,
             sender: int,
-            kind: Kind,
+            kind: StatementKind,
             round_: int,
             value: int,
             original: Callable[..., bool] = original,
         ) -> bool:
-            if kind is not Kind.END and round_ < node.round:
+            if kind is not StatementKind.END and round_ < node.round:
                 return True
             return original(node, sender, kind, round_, value)
 
@@ -292,7 +292,7 @@ def who_has_no_input_yet_leaves_a_round_without_a_word(monkeypatch: Patch) -> No
 def liars_are_not_filtered(monkeypatch: Patch) -> None:
     original = GradedAgreement._filter
 
-    def filter_(node: GradedAgreement, kind: Kind, half: object) -> None:
+    def filter_(node: GradedAgreement, kind: StatementKind, half: object) -> None:
         original(node, kind, half)
         half.possible = [True] * len(half.possible)
 
@@ -492,7 +492,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
     (
         half_of_n_plus_f_echoes_are_enough,
         lambda: test_broadcast.test_more_than_half_of_n_plus_f_echoes_make_it_ready(
-            Thresholds(5, 1, True), 4
+            QuorumSizes(5, 1, True), 4
         ),
     ),
     (

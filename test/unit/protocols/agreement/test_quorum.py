@@ -7,8 +7,8 @@ from itertools import combinations
 
 import pytest
 
-from swarm_consensus.protocols.agreement.errors import ConfigError
-from swarm_consensus.protocols.agreement.quorum import Thresholds, faults_most
+from swarm_consensus.protocols.agreement.errors import AgreementConfigError
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes, faults_most
 
 ROBOTS_MAX = 8
 Robots = frozenset[int]
@@ -18,11 +18,11 @@ def sets(robots: int, size: int) -> list[Robots]:
     return [frozenset(each) for each in combinations(range(robots), size)]
 
 
-def borne(lies: bool) -> Iterator[Thresholds]:
+def borne(lies: bool) -> Iterator[QuorumSizes]:
     """Every swarm up to a size, with every number of faulty robots that it bears."""
     for robots in range(1, ROBOTS_MAX + 1):
         for faults in range(faults_most(robots, lies) + 1):
-            yield Thresholds(robots, faults, lies)
+            yield QuorumSizes(robots, faults, lies)
 
 
 def least(robots: int, holds: Callable[[list[Robots], list[Robots]], bool], faulty: int) -> int:
@@ -65,15 +65,15 @@ def test_more_faulty_robots_than_can_be_borne_are_refused(lies: bool) -> None:
     for robots in range(1, ROBOTS_MAX + 1):
         for faults in range(robots + 2):
             if can_bear_slow(robots, faults, lies):
-                assert Thresholds(robots, faults, lies).heard == robots - faults
+                assert QuorumSizes(robots, faults, lies).heard == robots - faults
             else:
-                with pytest.raises(ConfigError):
-                    Thresholds(robots, faults, lies)
+                with pytest.raises(AgreementConfigError):
+                    QuorumSizes(robots, faults, lies)
 
 
 def test_three_robots_cannot_bear_a_liar_and_the_error_says_what_to_change() -> None:
-    with pytest.raises(ConfigError) as error:
-        Thresholds(3, 1, True)
+    with pytest.raises(AgreementConfigError) as error:
+        QuorumSizes(3, 1, True)
     assert str(error.value) == (
         '1 liar among 3 robots could tell two halves of the others different things, and both '
         'would believe it; it takes 4 robots to bear 1, and 3 bear 0'
@@ -81,8 +81,8 @@ def test_three_robots_cannot_bear_a_liar_and_the_error_says_what_to_change() -> 
 
 
 def test_six_robots_cannot_bear_two_liars() -> None:
-    with pytest.raises(ConfigError) as error:
-        Thresholds(6, 2, True)
+    with pytest.raises(AgreementConfigError) as error:
+        QuorumSizes(6, 2, True)
     assert str(error.value) == (
         '2 liars among 6 robots could tell two halves of the others different things, and both '
         'would believe it; it takes 7 robots to bear 2, and 6 bear 1'
@@ -90,8 +90,8 @@ def test_six_robots_cannot_bear_two_liars() -> None:
 
 
 def test_two_of_four_robots_cannot_crash_and_the_error_says_what_to_change() -> None:
-    with pytest.raises(ConfigError) as error:
-        Thresholds(4, 2, False)
+    with pytest.raises(AgreementConfigError) as error:
+        QuorumSizes(4, 2, False)
     assert str(error.value) == (
         'of 4 robots 2 are no majority, so two parts of the swarm could decide differently; '
         'it takes 5 robots to bear 2, and 4 bear 1'
@@ -100,8 +100,8 @@ def test_two_of_four_robots_cannot_crash_and_the_error_says_what_to_change() -> 
 
 @pytest.mark.parametrize(('robots', 'faults'), [(0, 0), (-1, 0), (4, -1)])
 def test_what_is_no_swarm_is_refused(robots: int, faults: int) -> None:
-    with pytest.raises(ConfigError) as error:
-        Thresholds(robots, faults, True)
+    with pytest.raises(AgreementConfigError) as error:
+        QuorumSizes(robots, faults, True)
     assert str(error.value) == f'{robots} robots of which {faults} are faulty: no swarm'
 
 

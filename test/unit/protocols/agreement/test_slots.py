@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.agreement.messages import Kind, Piece, Statement
+from swarm_consensus.protocols.agreement.messages import Piece, Statement, StatementKind
 from swarm_consensus.protocols.agreement.slots import contradiction, slots
 from swarm_consensus.protocols.agreement.voice import mask_of
 
@@ -31,10 +31,26 @@ def both_ways(first: Statement | Piece, second: Statement | Piece, sender: int =
 CONTRADICTIONS = [
     ('echo 1', said(echoes=((1, A),)), said(echoes=((0, A), (1, B)))),
     ('ready 1', said(readies=((1, A),)), said(readies=((1, B),))),
-    ('aux 1 0', said(votes=((Kind.AUX, 0, 0, BOTH),)), said(votes=((Kind.AUX, 0, 1, ONE),))),
-    ('conf 1 2', said(votes=((Kind.CONF, 2, 3, ONE),)), said(votes=((Kind.CONF, 2, 1, BOTH),))),
-    ('grade 1 4', said(votes=((Kind.GRADE, 4, 2, ONE),)), said(votes=((Kind.GRADE, 4, 0, ONE),))),
-    ('end 1 0', said(votes=((Kind.END, 0, 0, ONE),)), said(votes=((Kind.END, 7, 1, ONE),))),
+    (
+        'aux 1 0',
+        said(votes=((StatementKind.AUX, 0, 0, BOTH),)),
+        said(votes=((StatementKind.AUX, 0, 1, ONE),)),
+    ),
+    (
+        'conf 1 2',
+        said(votes=((StatementKind.CONF, 2, 3, ONE),)),
+        said(votes=((StatementKind.CONF, 2, 1, BOTH),)),
+    ),
+    (
+        'grade 1 4',
+        said(votes=((StatementKind.GRADE, 4, 2, ONE),)),
+        said(votes=((StatementKind.GRADE, 4, 0, ONE),)),
+    ),
+    (
+        'end 1 0',
+        said(votes=((StatementKind.END, 0, 0, ONE),)),
+        said(votes=((StatementKind.END, 7, 1, ONE),)),
+    ),
     ('share 1 2', said(shares=((1, 2, b'x'),)), said(shares=((1, 2, b'y'),))),
     ('settled', said(settled=A), said(settled=B)),
 ]
@@ -54,14 +70,26 @@ def test_two_contents_of_one_slot(slot: str, first: Statement, second: Statement
     ('first', 'second'),
     [
         (said(echoes=((1, A),)), said(echoes=((2, B),), readies=((1, B),))),
-        (said(votes=((Kind.AUX, 0, 0, ONE),)), said(votes=((Kind.AUX, 1, 1, ONE),))),
-        (said(votes=((Kind.AUX, 0, 0, ONE),)), said(votes=((Kind.AUX, 0, 1, mask_of([0])),))),
-        (said(votes=((Kind.SUPPORT, 0, 0, ONE),)), said(votes=((Kind.SUPPORT, 0, 1, ONE),))),
         (
-            said(votes=((Kind.SUPPORT_GRADE, 0, 0, ONE),)),
-            said(votes=((Kind.SUPPORT_GRADE, 0, 2, ONE),)),
+            said(votes=((StatementKind.AUX, 0, 0, ONE),)),
+            said(votes=((StatementKind.AUX, 1, 1, ONE),)),
         ),
-        (said(votes=((Kind.END, 0, 1, ONE),)), said(votes=((Kind.END, 9, 1, ONE),))),
+        (
+            said(votes=((StatementKind.AUX, 0, 0, ONE),)),
+            said(votes=((StatementKind.AUX, 0, 1, mask_of([0])),)),
+        ),
+        (
+            said(votes=((StatementKind.SUPPORT, 0, 0, ONE),)),
+            said(votes=((StatementKind.SUPPORT, 0, 1, ONE),)),
+        ),
+        (
+            said(votes=((StatementKind.SUPPORT_GRADE, 0, 0, ONE),)),
+            said(votes=((StatementKind.SUPPORT_GRADE, 0, 2, ONE),)),
+        ),
+        (
+            said(votes=((StatementKind.END, 0, 1, ONE),)),
+            said(votes=((StatementKind.END, 9, 1, ONE),)),
+        ),
         (said(settled=A), said()),
         (said(shares=((1, 2, b'x'),)), said(shares=((1, 3, b'y'),))),
     ],
@@ -91,8 +119,8 @@ def test_a_piece_of_no_value_proves_nothing(changes: dict[str, Any]) -> None:
 
 
 def test_every_kind_has_slots_but_those_that_repeat() -> None:
-    for kind in Kind:
+    for kind in StatementKind:
         found = list(slots(said(votes=((kind, 3, 1, BOTH),))))
-        at = 0 if kind is Kind.END else 3
+        at = 0 if kind is StatementKind.END else 3
         expected = [] if kind.repeats else [((kind, 0, at), 1), ((kind, 1, at), 1)]
         assert found == expected

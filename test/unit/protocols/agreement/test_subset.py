@@ -13,20 +13,20 @@ import pytest
 from subset_net import PIECES, IdealCommonCoin, SubsetNet, names
 
 from swarm_consensus.protocols.agreement.coin import coin_name
-from swarm_consensus.protocols.agreement.errors import InvariantError
-from swarm_consensus.protocols.agreement.messages import DIGEST_BYTES, Kind, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds, faults_most
+from swarm_consensus.protocols.agreement.errors import AgreementInvariantError
+from swarm_consensus.protocols.agreement.messages import DIGEST_BYTES, Statement, StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes, faults_most
 from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
 from swarm_consensus.protocols.agreement.voice import mask_of
 
-FOUR = Thresholds(4, 1, True)
-THREE_CRASH = Thresholds(3, 1, False)
-FIVE_CRASH = Thresholds(5, 2, False)
+FOUR = QuorumSizes(4, 1, True)
+THREE_CRASH = QuorumSizes(3, 1, False)
+FIVE_CRASH = QuorumSizes(5, 2, False)
 VARIANTS = [(FOUR, True), (FOUR, False), (THREE_CRASH, False), (FIVE_CRASH, False)]
 IDS = ['common coin', 'local coins', 'crash of 3', 'crash of 5']
 
 
-def full(thresholds: Thresholds, common: bool, seed: int) -> SubsetNet:
+def full(thresholds: QuorumSizes, common: bool, seed: int) -> SubsetNet:
     """A net of honest robots, all with an input, short ones and long ones."""
     net = SubsetNet(thresholds, range(thresholds.robots), common=common, seed=seed)
     for robot in range(thresholds.robots):
@@ -36,7 +36,7 @@ def full(thresholds: Thresholds, common: bool, seed: int) -> SubsetNet:
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
 def test_all_robots_end_with_the_same_n_minus_f_inputs_or_more(
-    thresholds: Thresholds, common: bool
+    thresholds: QuorumSizes, common: bool
 ) -> None:
     for seed in range(12):
         net = full(thresholds, common, seed)
@@ -45,14 +45,14 @@ def test_all_robots_end_with_the_same_n_minus_f_inputs_or_more(
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_where_nothing_is_late_every_input_is_in(thresholds: Thresholds, common: bool) -> None:
+def test_where_nothing_is_late_every_input_is_in(thresholds: QuorumSizes, common: bool) -> None:
     net = full(thresholds, common, 1)
     net.run(first_in_first_out)
     assert net.hold_to_the_promise() == tuple(net.inputs[robot] for robot in sorted(net.inputs))
 
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
-def test_f_silent_robots_hold_nobody_up(thresholds: Thresholds, common: bool) -> None:
+def test_f_silent_robots_hold_nobody_up(thresholds: QuorumSizes, common: bool) -> None:
     for seed in range(6):
         random = Random(seed)
         awake = sorted(random.sample(range(thresholds.robots), thresholds.heard))
@@ -66,7 +66,7 @@ def test_f_silent_robots_hold_nobody_up(thresholds: Thresholds, common: bool) ->
 
 @pytest.mark.parametrize('thresholds', [THREE_CRASH, FIVE_CRASH], ids=['3', '5'])
 def test_robots_that_crash_at_any_message_hold_nobody_up_and_agree_till_then(
-    thresholds: Thresholds,
+    thresholds: QuorumSizes,
 ) -> None:
     for seed in range(60):
         random = Random(seed)
@@ -88,7 +88,7 @@ def test_swarms_of_every_size_that_bear_fewer_faulty_robots_than_they_could_agre
     for robots in range(1, 7):
         for faults in range(faults_most(robots, lies) + 1):
             for seed in range(3):
-                net = full(Thresholds(robots, faults, lies), lies and seed > 0, seed)
+                net = full(QuorumSizes(robots, faults, lies), lies and seed > 0, seed)
                 net.run(shuffled(Random(seed)))
                 assert net.hold_to_the_promise() is not None, (robots, faults, seed)
 
@@ -145,7 +145,7 @@ def test_a_value_of_which_a_robot_got_nothing_is_pulled_from_those_who_hold_it(
     seed=st.integers(0, 1000),
 )
 def test_whoever_reboots_at_any_point_never_contradicts_itself_and_all_end(
-    thresholds: Thresholds,
+    thresholds: QuorumSizes,
     common: bool,
     order: list[int],
     reboots: list[tuple[int, int]],
@@ -183,7 +183,7 @@ def test_reboots_beside_a_liar_with_two_faces_change_nothing(common: bool) -> No
 
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
 def test_robots_that_all_reboot_after_the_end_end_the_same_again(
-    thresholds: Thresholds, common: bool
+    thresholds: QuorumSizes, common: bool
 ) -> None:
     for seed in range(6):
         net = full(thresholds, common, seed)
@@ -198,7 +198,7 @@ def test_robots_that_all_reboot_after_the_end_end_the_same_again(
 def test_a_second_input_after_a_reboot_is_refused_where_the_first_was_told() -> None:
     net = full(FOUR, True, 1)
     net.reboot(0)
-    with pytest.raises(InvariantError) as error:
+    with pytest.raises(AgreementInvariantError) as error:
         net[0].propose(b'second')
     assert str(error.value) == 's/1: a second input'
 
@@ -206,12 +206,12 @@ def test_a_second_input_after_a_reboot_is_refused_where_the_first_was_told() -> 
 # -- one robot ------------------------------------------------------------------------------------
 
 
-def alone(thresholds: Thresholds = FOUR, me: int = 0) -> CommonSubset:
+def alone(thresholds: QuorumSizes = FOUR, me: int = 0) -> CommonSubset:
     rules = SubsetRules(names(thresholds.robots), me, thresholds, PIECES, None)
     return CommonSubset(rules, 's', 1, Random(1))
 
 
-def votes(kind: Kind, round_: int, value: int, *about: int) -> Statement:
+def votes(kind: StatementKind, round_: int, value: int, *about: int) -> Statement:
     return Statement('s', 1, False, votes=((kind, round_, value, mask_of(about)),))
 
 
@@ -219,9 +219,11 @@ def test_whoever_has_n_minus_f_inputs_in_votes_against_the_rest_and_not_before()
     robot = alone()
     for about, expected in ((0, []), (1, []), (2, [3])):
         for sender in (1, 2):
-            assert robot.receive(sender, votes(Kind.END, 0, 1, about))
+            assert robot.receive(sender, votes(StatementKind.END, 0, 1, about))
         against = [
-            proposer for proposer in range(4) if (Kind.SUPPORT, 0, 0) in robot.voice.votes(proposer)
+            proposer
+            for proposer in range(4)
+            if (StatementKind.SUPPORT, 0, 0) in robot.voice.votes(proposer)
         ]
         assert against == expected, about
 
@@ -231,9 +233,9 @@ def test_an_input_that_is_in_is_waited_for() -> None:
     pieces = alone(me=3).propose(b'late')
     for about in range(3):
         for sender in (1, 2):
-            robot.receive(sender, votes(Kind.END, 0, 0 if about == 0 else 1, about))
+            robot.receive(sender, votes(StatementKind.END, 0, 0 if about == 0 else 1, about))
     for sender in (1, 2):
-        robot.receive(sender, votes(Kind.END, 0, 1, 3))
+        robot.receive(sender, votes(StatementKind.END, 0, 1, 3))
     assert robot.vector is None and robot.wanted() == []
     root = PIECES.root(pieces[0])
     assert root is not None
@@ -252,14 +254,14 @@ def test_inputs_that_are_out_are_not_asked_for() -> None:
         robot.receive(sender, Statement('s', 1, False, echoes=((3, root),)))
     assert robot.wanted() == [(3, root, (), 0b0110)]
     for sender in (1, 2):
-        robot.receive(sender, votes(Kind.END, 0, 0, 3))
+        robot.receive(sender, votes(StatementKind.END, 0, 0, 3))
     assert robot.wanted() == []
 
 
 @pytest.mark.parametrize(('value', 'text'), [(b'x' * 65, 's/1: an input of 65 bytes')])
 def test_an_input_that_is_too_long_is_refused(value: bytes, text: str) -> None:
     robot = alone()
-    with pytest.raises(InvariantError) as error:
+    with pytest.raises(AgreementInvariantError) as error:
         robot.propose(value)
     assert str(error.value) == text and not robot.proposed
     assert robot.propose(b'x' * 64)
@@ -278,7 +280,7 @@ def test_what_is_about_robots_that_do_not_exist_is_passed_over() -> None:
             False,
             ((4, root),),
             ((255, root),),
-            ((Kind.SUPPORT, 0, 1, beyond), (Kind.END, 0, 1, beyond)),
+            ((StatementKind.SUPPORT, 0, 1, beyond), (StatementKind.END, 0, 1, beyond)),
             ((9, 2, b'share'),),
         ),
     )
@@ -299,7 +301,7 @@ def test_what_is_about_robots_that_do_not_exist_is_passed_over() -> None:
             Statement('s', 1, False, readies=((1, b'a'),)),
             Statement('s', 1, False, readies=((1, b'b'),)),
         ),
-        (votes(Kind.AUX, 0, 0, 1, 2), votes(Kind.AUX, 0, 1, 2, 3)),
+        (votes(StatementKind.AUX, 0, 0, 1, 2), votes(StatementKind.AUX, 0, 1, 2, 3)),
     ],
     ids=['echoes', 'readies', 'votes'],
 )
@@ -326,7 +328,7 @@ def settled_alone() -> CommonSubset:
         roots.append((proposer, PIECES.root(piece)))
     for sender in (1, 2):
         robot.receive(sender, Statement('s', 1, False, echoes=tuple(roots), readies=tuple(roots)))
-    for kind in (Kind.SUPPORT, Kind.AUX):
+    for kind in (StatementKind.SUPPORT, StatementKind.AUX):
         for sender in (1, 2):
             robot.receive(sender, votes(kind, 0, 1, 0, 1, 2, 3))
     assert robot.vector == (b'0', b'1', b'2', b'3')
@@ -337,17 +339,17 @@ def test_a_robot_goes_on_to_support_though_all_is_settled_here() -> None:
     robot = settled_alone()
     assert not robot.over
     for sender in (1, 2):
-        assert (Kind.SUPPORT, 0, 0) not in robot.voice.votes(2)
-        robot.receive(sender, votes(Kind.SUPPORT, 0, 0, 2))
-    assert (Kind.SUPPORT, 0, 0) in robot.voice.votes(2)
+        assert (StatementKind.SUPPORT, 0, 0) not in robot.voice.votes(2)
+        robot.receive(sender, votes(StatementKind.SUPPORT, 0, 0, 2))
+    assert (StatementKind.SUPPORT, 0, 0) in robot.voice.votes(2)
 
 
 def test_it_is_over_once_2f_plus_1_robots_have_said_the_END_of_every_agreement() -> None:
     robot = settled_alone()
-    robot.receive(1, votes(Kind.END, 0, 1, 0, 1, 2, 3))
-    robot.receive(2, votes(Kind.END, 0, 1, 0, 1, 2))
+    robot.receive(1, votes(StatementKind.END, 0, 1, 0, 1, 2, 3))
+    robot.receive(2, votes(StatementKind.END, 0, 1, 0, 1, 2))
     assert not robot.over
-    robot.receive(3, votes(Kind.END, 0, 1, 3))
+    robot.receive(3, votes(StatementKind.END, 0, 1, 3))
     assert robot.over
 
 

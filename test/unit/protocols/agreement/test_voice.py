@@ -10,22 +10,25 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 import pytest
 
-from swarm_consensus.protocols.agreement.messages import Kind, Statement
-from swarm_consensus.protocols.agreement.quorum import Thresholds
+from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
+from swarm_consensus.protocols.agreement.quorum import QuorumSizes
 from swarm_consensus.protocols.agreement.voice import Voice, mask_of, members
 
-FOUR = Thresholds(4, 1, True)
-SEVEN = Thresholds(7, 2, True)
-THREE_CRASH = Thresholds(3, 1, False)
-ONCE = [kind for kind in Kind if not kind.repeats]
+FOUR = QuorumSizes(4, 1, True)
+SEVEN = QuorumSizes(7, 2, True)
+THREE_CRASH = QuorumSizes(3, 1, False)
+ONCE = [kind for kind in StatementKind if not kind.repeats]
 
 
 def test_only_support_may_be_said_of_several_values() -> None:
-    assert {kind for kind in Kind if kind.repeats} == {Kind.SUPPORT, Kind.SUPPORT_GRADE}
+    assert {kind for kind in StatementKind if kind.repeats} == {
+        StatementKind.SUPPORT,
+        StatementKind.SUPPORT_GRADE,
+    }
 
 
 @pytest.mark.parametrize('kind', ONCE)
-def test_a_second_value_in_a_slot_is_not_said(kind: Kind) -> None:
+def test_a_second_value_in_a_slot_is_not_said(kind: StatementKind) -> None:
     voice = Voice('s', 1, 4)
     assert voice.vote(kind, 2, 5, 1) == 1
     assert voice.vote(kind, 2, 5, 0) == 1
@@ -37,15 +40,20 @@ def test_a_second_value_in_a_slot_is_not_said(kind: Kind) -> None:
 def test_slots_differ_by_kind_proposer_and_round() -> None:
     voice = Voice('s', 1, 4)
     for place, (kind, proposer, round_) in enumerate(
-        [(Kind.AUX, 0, 0), (Kind.AUX, 0, 1), (Kind.AUX, 1, 0), (Kind.CONF, 0, 0)]
+        [
+            (StatementKind.AUX, 0, 0),
+            (StatementKind.AUX, 0, 1),
+            (StatementKind.AUX, 1, 0),
+            (StatementKind.CONF, 0, 0),
+        ]
     ):
         assert not voice.voted(kind, proposer, round_)
         assert voice.vote(kind, proposer, round_, 1 - place % 2) == 1 - place % 2
         assert voice.voted(kind, proposer, round_)
 
 
-@pytest.mark.parametrize('kind', [Kind.SUPPORT, Kind.SUPPORT_GRADE])
-def test_support_of_each_value_is_said_once(kind: Kind) -> None:
+@pytest.mark.parametrize('kind', [StatementKind.SUPPORT, StatementKind.SUPPORT_GRADE])
+def test_support_of_each_value_is_said_once(kind: StatementKind) -> None:
     voice = Voice('s', 1, 4)
     for _ in range(2):
         for value in (0, 1):
@@ -75,10 +83,10 @@ def test_it_is_ripe_once_something_new_is_said_of_every_input_until_it_is_taken(
     for say in (
         lambda voice, about: voice.echo(about, b'hash'),
         lambda voice, about: voice.ready(about, b'hash'),
-        lambda voice, about: voice.vote(Kind.AUX, about, 3, about % 2),
+        lambda voice, about: voice.vote(StatementKind.AUX, about, 3, about % 2),
     ):
         voice = Voice('s', 1, 4)
-        voice.vote(Kind.AUX, 0, 0, 1)
+        voice.vote(StatementKind.AUX, 0, 0, 1)
         for about in range(4):
             assert not voice.ripe
             say(voice, about)
@@ -104,10 +112,10 @@ def test_the_end_is_told_once_and_the_first_outcome_stays() -> None:
 def test_votes_that_differ_in_the_proposer_only_go_as_one_in_the_order_of_their_rounds() -> None:
     voice = Voice('s', 1, 4)
     for round_, proposer in ((0, 0), (0, 9), (1, 3), (0, 2)):
-        voice.vote(Kind.AUX, proposer, round_, 1)
+        voice.vote(StatementKind.AUX, proposer, round_, 1)
     assert voice.take_new().votes == (
-        (Kind.AUX, 0, 1, mask_of([0, 2, 9])),
-        (Kind.AUX, 1, 1, mask_of([3])),
+        (StatementKind.AUX, 0, 1, mask_of([0, 2, 9])),
+        (StatementKind.AUX, 1, 1, mask_of([3])),
     )
 
 
@@ -124,7 +132,7 @@ acts = st.lists(
     st.one_of(
         st.tuples(
             st.just('vote'),
-            st.sampled_from(Kind),
+            st.sampled_from(StatementKind),
             st.integers(0, 3),
             st.integers(0, 2),
             st.integers(0, 2),
@@ -183,7 +191,7 @@ def test_whatever_is_to_be_said_each_slot_is_filled_once_over_all_reboots(acts: 
 
 def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None:
     voice = Voice('s', 7, 4)
-    voice.vote(Kind.AUX, 0, 0, 1)
+    voice.vote(StatementKind.AUX, 0, 0, 1)
     assert voice.everything(True).again and not voice.everything(False).again
     assert not voice.take_new().again
     assert (voice.everything(True).subject, voice.everything(True).epoch) == ('s', 7)
@@ -205,7 +213,7 @@ def test_all_that_was_said_asks_the_others_for_the_same_where_it_is_to() -> None
     seed=st.integers(0, 1000),
 )
 def test_a_robot_made_anew_at_any_point_says_nothing_else_and_all_end_the_same(
-    thresholds: Thresholds,
+    thresholds: QuorumSizes,
     kind: str,
     inputs: list[int],
     order: list[int],
@@ -255,5 +263,7 @@ def test_a_robot_that_decided_goes_through_its_rounds_again_and_stays_with_its_d
         assert net.decisions[robot] == side
     net.run(shuffled(random))
     assert net.hold_to_the_end() == side
-    assert {word for word in net.said if word[1][0] is Kind.END} <= said, 'END is said once'
+    assert {word for word in net.said if word[1][0] is StatementKind.END} <= said, (
+        'END is said once'
+    )
     assert all(net[robot].over for robot in range(4))

@@ -9,6 +9,7 @@ import pytest
 
 from swarm_consensus.protocols.allocation import (
     AllocationError,
+    AllocationSend,
     Bidder,
     BidderConfig,
     Bids,
@@ -17,7 +18,6 @@ from swarm_consensus.protocols.allocation import (
     BidStatement,
     BidTerms,
     Method,
-    Send,
     Task,
     Worker,
 )
@@ -105,7 +105,7 @@ def test_what_others_say_is_passed_on_once() -> None:
     me.take_sends()
     hear(me, 'you', 1, ('a', 1.0))
     (send,) = me.take_sends()
-    assert send == Send((), Bids((BidStatement('you', 1, 1, (('a', 1.0),)),)))
+    assert send == AllocationSend((), Bids((BidStatement('you', 1, 1, (('a', 1.0),)),)))
     hear(me, 'you', 1, ('a', 1.0), sender='other')
     assert me.take_sends() == []
 

@@ -17,7 +17,7 @@ from allocation_net import (
 )
 import pytest
 
-from swarm_consensus.protocols.allocation import Bidder, BidderConfig, Field, sequential_greedy
+from swarm_consensus.protocols.allocation import Bidder, BidderConfig, OpenTasks, sequential_greedy
 
 # Of a message a tick the longest chain of losses that this many ticks do not outlast is far rarer
 # than once in all the seeds.
@@ -37,7 +37,7 @@ def assert_greedy(net: Net, tasks, workers, seed: int, without: str = '') -> Non
     bidders = {name: bidder for name, bidder in net.bidders.items() if name != without}
     assert_conflict_free(bidders, tasks)
     workers = [worker for worker in workers if worker.robot != without]
-    expected = greedy_bundles(sequential_greedy(Field(tasks), workers, DISCOUNTED, 3))
+    expected = greedy_bundles(sequential_greedy(OpenTasks(tasks), workers, DISCOUNTED, 3))
     if without:
         expected[without] = []
     assert net.bundles() == expected, f'seed {seed}'
@@ -57,7 +57,7 @@ def test_without_comparisons_a_lossy_network_ends_in_conflicts() -> None:
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed, loss=0.4, compare_ticks=0)
         net.run(LONG_ENOUGH)
-        assignment = sequential_greedy(Field(tasks), workers, DISCOUNTED, 3)
+        assignment = sequential_greedy(OpenTasks(tasks), workers, DISCOUNTED, 3)
         wrong += net.bundles() != greedy_bundles(assignment)
     assert wrong > 5
 

@@ -11,14 +11,14 @@ import pytest
 from swarm_consensus.protocols.allocation import (
     Bidder,
     BidderConfig,
-    Field,
     Method,
+    OpenTasks,
+    PlannedRoute,
     RuleScoring,
     ScoringError,
     ScoringSetting,
     Task,
     UserPathScoring,
-    Way,
     Worker,
 )
 
@@ -67,7 +67,7 @@ def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
     for seed in range(60):
         random = Random(seed)
         tasks = [with_windows(random, task) for task in random_tasks(random, 9)]
-        field = Field(tasks)
+        field = OpenTasks(tasks)
         settings = {'range_m': random.choice([1e9, 3000.0]), 'free_in_s': random.uniform(0, 20)}
         (worker,) = random_workers(random, 1, **settings)
         now_s = random.uniform(0, 100)
@@ -75,7 +75,7 @@ def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
         base = plain_score(rule, [field.tasks[n] for n in path], worker, now_s)
         if base == -math.inf:
             continue
-        gains = scoring.gains(Way(field, worker, now_s, tuple(path)))
+        gains = scoring.gains(PlannedRoute(field, worker, now_s, tuple(path)))
         assert gains.shape == (len(path) + 1, 9)
         for place in set(range(9)) - set(path):
             for position in range(len(path) + 1):
@@ -90,7 +90,7 @@ def test_gains_are_differences_of_the_scores_of_whole_paths(rule: str) -> None:
 def test_bids_of_days_ago_are_not_nothing() -> None:
     """What is discounted from the start of the clock would be 0 after some days."""
     scoring = RuleScoring(ScoringSetting(discount=0.9))
-    way = Way(Field([Task('t', 3, 4)]), Worker('r', 0, 0), 1e7, ())
+    way = PlannedRoute(OpenTasks([Task('t', 3, 4)]), Worker('r', 0, 0), 1e7, ())
     assert scoring.gains(way)[0, 0] > 0
 
 
@@ -100,13 +100,13 @@ def test_a_users_scoring_says_what_paths_are_worth() -> None:
         assert all(each['end_s'] == each['begin_s'] + each['work'] for each in path)
         return sum(each['worth'] for each in path) - path[-1]['gone_m'] / 100
 
-    field = Field([Task('a', 10, 0, worth=1), Task('b', 20, 0, worth=5, closes_ms=25_000)])
+    field = OpenTasks([Task('a', 10, 0, worth=1), Task('b', 20, 0, worth=5, closes_ms=25_000)])
     scoring = UserPathScoring('mine:score', score)
     worker = Worker('r', 0, 0)
-    gains = scoring.gains(Way(field, worker, 10.0, ()))
+    gains = scoring.gains(PlannedRoute(field, worker, 10.0, ()))
     assert gains[0].tolist() == pytest.approx([0.9, -math.inf])
-    field = Field([Task('a', 10, 0, worth=1), Task('b', 20, 0, worth=5, closes_ms=35_000)])
-    gains = scoring.gains(Way(field, worker, 10.0, (0,)))
+    field = OpenTasks([Task('a', 10, 0, worth=1), Task('b', 20, 0, worth=5, closes_ms=35_000)])
+    gains = scoring.gains(PlannedRoute(field, worker, 10.0, (0,)))
     assert gains[:, 1].tolist() == pytest.approx([4.8, 4.9])
 
 
@@ -117,13 +117,13 @@ def test_a_users_scoring_says_what_paths_are_worth() -> None:
 def test_a_users_scoring_that_gives_no_number(result, text: str) -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: result)
     with pytest.raises(ScoringError, match=f"the scoring 'mine:score' {text}"):
-        scoring.gains(Way(Field([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
+        scoring.gains(PlannedRoute(OpenTasks([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
 
 
 def test_a_users_scoring_that_raises() -> None:
     scoring = UserPathScoring('mine:score', lambda robot, path: 1 / 0)
     with pytest.raises(ScoringError, match="the scoring 'mine:score' raised ZeroDivisionError"):
-        scoring.gains(Way(Field([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
+        scoring.gains(PlannedRoute(OpenTasks([Task('a', 1, 0)]), Worker('r', 0, 0), 0.0, ()))
 
 
 def test_a_scoring_whose_gains_rise_is_bent_back_and_counted() -> None:

@@ -13,7 +13,7 @@ from random import Random
 
 from paper_table import Action, Belief, action, row_of
 
-from swarm_consensus.protocols.allocation import BidStatement, Board, Field, Task
+from swarm_consensus.protocols.allocation import BidStatement, Board, OpenTasks, Task
 
 ROBOTS = ('a', 'b', 'c', 'd', 'e')
 TASK = Task('t', 0, 0)
@@ -49,7 +49,7 @@ def history(random: Random, robot: str) -> list[BidStatement]:
 
 def board_of(robot: str, statements: dict[str, BidStatement]) -> Board:
     board = Board(robot)
-    board.set_field(Field([TASK]))
+    board.set_field(OpenTasks([TASK]))
     for statement in statements.values():
         board.put(statement)
     return board
@@ -123,7 +123,7 @@ def test_what_a_board_believes_does_not_hang_on_the_order_of_news() -> None:
             # Doubled, and in any order.
             random.shuffle(said)
             board = Board('z')
-            board.set_field(Field([TASK]))
+            board.set_field(OpenTasks([TASK]))
             for statement in said + said[: len(said) // 2]:
                 board.put(statement)
             beliefs.add((board.winners('t'), board.known(), board.hash()))

@@ -23,7 +23,12 @@ import pytest
 from scipy.optimize import Bounds, LinearConstraint, milp
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.allocation import Field, Way, best_assignment, sequential_greedy
+from swarm_consensus.protocols.allocation import (
+    OpenTasks,
+    PlannedRoute,
+    best_assignment,
+    sequential_greedy,
+)
 
 
 def instance(seed: int):
@@ -51,7 +56,7 @@ def test_rounds_end_in_time_without_conflict_and_as_greedily_as_can_be(seed: int
     net = Rounds(tasks, workers, graph, scoring, bundle_max, seed)
     rounds = net.run(rounds_max=1_000)
     assert_conflict_free(net.bidders, tasks)
-    assignment = sequential_greedy(Field(tasks), workers, scoring, bundle_max)
+    assignment = sequential_greedy(OpenTasks(tasks), workers, scoring, bundle_max)
     assert net.bundles() == greedy_bundles(assignment)
     places = sum(task.robots for task in tasks)
     given_max = min(places, len(workers) * bundle_max)
@@ -73,7 +78,7 @@ def path_score(field, worker, path) -> float:
     """Return what a path is worth: the gains of its tasks, each put last."""
     total = 0.0
     for number, place in enumerate(path):
-        total += float(DISCOUNTED.gains(Way(field, worker, 0.0, path[:number]))[-1, place])
+        total += float(DISCOUNTED.gains(PlannedRoute(field, worker, 0.0, path[:number]))[-1, place])
     return total
 
 
@@ -107,7 +112,7 @@ def test_at_least_half_of_the_optimum_by_brute_force() -> None:
         random = Random(seed)
         tasks = random_tasks(random, random.randint(2, 5))
         workers = random_workers(random, random.randint(2, 3))
-        field = Field(tasks)
+        field = OpenTasks(tasks)
         graph = random_graph(random, [worker.robot for worker in workers])
         net = Rounds(tasks, workers, graph, DISCOUNTED, 3, seed)
         net.run(rounds_max=1_000)
@@ -145,8 +150,10 @@ def test_at_least_half_of_the_optimum_by_integer_programming_and_the_optimum_is_
         random = Random(seed)
         tasks = random_tasks(random, random.randint(2, 12))
         workers = random_workers(random, random.randint(2, 8))
-        field = Field(tasks)
-        scores = np.array([DISCOUNTED.gains(Way(field, each, 0.0, ()))[0] for each in workers])
+        field = OpenTasks(tasks)
+        scores = np.array(
+            [DISCOUNTED.gains(PlannedRoute(field, each, 0.0, ()))[0] for each in workers]
+        )
         best = best_by_milp(scores)
         optimal = best_assignment(field, workers, DISCOUNTED)
         assert optimal.total == pytest.approx(best, rel=1e-9), f'seed {seed}'

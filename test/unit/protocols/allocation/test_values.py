@@ -10,7 +10,7 @@ from swarm_consensus.protocols.allocation import (
     AllocationError,
     BidderConfig,
     BidStatement,
-    Field,
+    OpenTasks,
     ScoringSetting,
     Task,
     Worker,
@@ -104,4 +104,4 @@ def test_a_bidder_that_cannot_be(settings, text: str) -> None:
 
 def test_a_field_with_a_name_twice() -> None:
     with pytest.raises(AllocationError, match='same name'):
-        Field([Task('t', 0, 0), Task('t', 1, 0)])
+        OpenTasks([Task('t', 0, 0), Task('t', 1, 0)])

@@ -11,14 +11,14 @@ from random import Random
 
 from swarm_consensus.protocols.crdt import (
     MESSAGE_TYPES,
-    Digest,
-    Effects,
     Image,
     Message,
     Replica,
     ReplicaConfig,
+    ReplicaEffects,
+    ReplicaMetadata,
     Settlement,
-    Standing,
+    StateDigest,
     Write,
 )
 from swarm_consensus.protocols.crdt.context import Dot
@@ -32,10 +32,10 @@ class Disk:
     """What one robot has kept."""
 
     def __init__(self) -> None:
-        self.standing: Standing | None = None
+        self.standing: ReplicaMetadata | None = None
         self.writes: dict[Dot, Write] = {}
 
-    def keep(self, effects: Effects) -> None:
+    def keep(self, effects: ReplicaEffects) -> None:
         """Make the batch durable."""
         if effects.keep is None:
             return
@@ -120,7 +120,9 @@ class Net:
         first = self.replicas[hosts[0]]
         mine = first.state
         guest.receive(
-            hosts[0], Digest(first.level, mine.context_hash(), mine.content_hash()), self.now_ms
+            hosts[0],
+            StateDigest(first.level, mine.context_hash(), mine.content_hash()),
+            self.now_ms,
         )
         while not guest.ready:
             guest.tick()

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from swarm_consensus.protocols.crdt import Delta, Kind, Replica, ReplicaConfig, State
+from swarm_consensus.protocols.crdt import Delta, Replica, ReplicaConfig, ReplicaState, SharedKind
 from swarm_consensus.protocols.crdt.state import whole
 
 KEYS = ('a', 'a/b', 'a/c', 'd')
@@ -32,7 +32,7 @@ class Op:
         elif self.name == 'add':
             replica.add(self.key, self.item)
         elif self.name == 'grow':
-            replica.add(self.key, self.item, Kind.GROW_SET)
+            replica.add(self.key, self.item, SharedKind.GROW_SET)
         elif self.name == 'discard':
             replica.discard(self.key, self.item)
         elif self.name == 'increment':
@@ -65,32 +65,32 @@ def deltas(of: Replica) -> list[Delta]:
     return [] if effects is None else [s.message for s in effects.send if type(s.message) is Delta]
 
 
-def joined(*parts: Delta | State) -> State:
+def joined(*parts: Delta | ReplicaState) -> ReplicaState:
     """Return the join of states and deltas, in that order."""
-    state = State()
+    state = ReplicaState()
     for part in parts:
-        state.join(whole(part) if isinstance(part, State) else part)
+        state.join(whole(part) if isinstance(part, ReplicaState) else part)
     return state
 
 
-def merge(to: Replica, state: State) -> None:
+def merge(to: Replica, state: ReplicaState) -> None:
     """Let a replica take in a whole state."""
     to.receive('peer', whole(state), 0)
 
 
-def read(state: State) -> dict[tuple[str, Kind], object]:
+def read(state: ReplicaState) -> dict[tuple[str, SharedKind], object]:
     """Return what users read, key by key and type by type."""
     from swarm_consensus.protocols.crdt import kinds
 
-    found: dict[tuple[str, Kind], object] = {}
+    found: dict[tuple[str, SharedKind], object] = {}
     for key in state.keys():
         for kind in state.kinds_of(key):
             writes = state.writes_of(key, kind)
-            if kind is Kind.REGISTER:
+            if kind is SharedKind.REGISTER:
                 found[key, kind] = kinds.winner(writes)[6]
-            elif kind is Kind.MULTI:
+            elif kind is SharedKind.MULTI:
                 found[key, kind] = kinds.values_of(writes)
-            elif kind is Kind.COUNTER:
+            elif kind is SharedKind.COUNTER:
                 found[key, kind] = kinds.count_of(writes)
             else:
                 found[key, kind] = kinds.items_of(writes)

@@ -11,14 +11,14 @@ from dataclasses import dataclass
 
 from crdt_ops import Op
 
-from swarm_consensus.protocols.crdt import Kind
+from swarm_consensus.protocols.crdt import SharedKind
 
 WRITES = {
-    'put': Kind.REGISTER,
-    'assign': Kind.MULTI,
-    'add': Kind.ADD_SET,
-    'grow': Kind.GROW_SET,
-    'increment': Kind.COUNTER,
+    'put': SharedKind.REGISTER,
+    'assign': SharedKind.MULTI,
+    'add': SharedKind.ADD_SET,
+    'grow': SharedKind.GROW_SET,
+    'increment': SharedKind.COUNTER,
 }
 
 
@@ -73,21 +73,21 @@ class Twin:
         """Return whether all that the seen operations had seen was seen, too."""
         return all(self.log[number].seen <= seen for number in seen)
 
-    def read(self, seen: set[int]) -> dict[tuple[str, Kind], object]:
+    def read(self, seen: set[int]) -> dict[tuple[str, SharedKind], object]:
         """Return what a robot reads that has seen these operations."""
         ops = [self.log[number] for number in sorted(seen)]
-        force: dict[tuple[str, Kind], list[Logged]] = {}
+        force: dict[tuple[str, SharedKind], list[Logged]] = {}
         for op in ops:
             kind = WRITES.get(op.op.name)
             if kind is not None and not any(
                 other.removes(op) or other.goes_on(op) for other in ops
             ):
                 force.setdefault((op.op.key, kind), []).append(op)
-        found: dict[tuple[str, Kind], object] = {}
+        found: dict[tuple[str, SharedKind], object] = {}
         for (key, kind), writes in force.items():
-            if kind is Kind.REGISTER:
+            if kind is SharedKind.REGISTER:
                 found[key, kind] = max(writes, key=lambda w: (w.time, w.robot)).op.item
-            elif kind is Kind.COUNTER:
+            elif kind is SharedKind.COUNTER:
                 found[key, kind] = self._count(key, ops)
             else:
                 found[key, kind] = tuple(sorted({write.op.item for write in writes}))

@@ -11,14 +11,14 @@ import pytest
 
 from swarm_consensus.protocols.crdt import (
     Delta,
-    Digest,
     Dots,
-    Kind,
     Message,
     Pull,
     Pulled,
-    RefusedError,
     Replica,
+    SharedKind,
+    StateDigest,
+    WriteRefusedError,
 )
 from swarm_consensus.protocols.crdt.clock import COUNTER_BITS, HybridClock, milliseconds
 from swarm_consensus.protocols.crdt.context import SEQUENCE_MAX, Context, context_of
@@ -144,7 +144,7 @@ def random_message(random: Random, names: list[str]) -> Message:
     buckets = random.choice([bytes(8), bytes(8 * BUCKETS), random.randbytes(8 * BUCKETS)])
     return random.choice(
         [
-            Digest(number(), random.getrandbits(64), random.getrandbits(64)),
+            StateDigest(number(), random.getrandbits(64), random.getrandbits(64)),
             Pull(number(), number(), writers, spans, buckets),
             Dots(number(), writers, spans, ((random.randrange(256), 0, 2**64 - 1, bytes(16)),)),
             Pulled(number(), random.random() < 0.5, number()),
@@ -159,7 +159,7 @@ def test_a_replica_that_is_full_takes_no_more_than_twice_its_bound() -> None:
         it.receive('r9', delta(writes=(write,), spans=()), 0)
     assert 40_000 < it.state.size < 42_000
     assert it.dropped['FULL'] > 50
-    with pytest.raises(RefusedError, match='remove keys'):
+    with pytest.raises(WriteRefusedError, match='remove keys'):
         it.put('mine', b'', 0)
     # What takes away is taken, and then there is room.
     it.receive('r9', delta(writes=(), spans=((0, 1, 99),)), 0)
@@ -205,18 +205,18 @@ def test_a_clock_that_is_insane_carries_nobody_with_it_and_does_not_win_for_ever
     for it in (sane, other):
         it.receive('r3', said, 1_000)
         assert it.dropped == {'CLOCK_AHEAD': 1}
-    assert winner(sane.state.slot('k', Kind.REGISTER))[6] == b'insane'
+    assert winner(sane.state.slot('k', SharedKind.REGISTER))[6] == b'insane'
     sane.take_effects()
     sane.put('k', b'mine', 1_010)
-    (write,) = sane.state.slot('k', Kind.REGISTER)
+    (write,) = sane.state.slot('k', SharedKind.REGISTER)
     assert write[6] == b'mine' and milliseconds(write[5]) == 1_010
     (said,) = deltas(sane)
     for it in (insane, other):
         it.receive('r1', said, 1_010)
-        assert [w[6] for w in it.state.slot('k', Kind.REGISTER)] == [b'mine']
+        assert [w[6] for w in it.state.slot('k', SharedKind.REGISTER)] == [b'mine']
     # Nor do others write in its time from then on.
     other.put('new', b'', 1_020)
-    assert milliseconds(other.state.slot('new', Kind.REGISTER)[0][5]) == 1_020
+    assert milliseconds(other.state.slot('new', SharedKind.REGISTER)[0][5]) == 1_020
 
 
 def test_a_write_that_has_seen_a_later_one_is_later_within_bounds() -> None:
@@ -294,4 +294,4 @@ def test_an_element_that_is_told_in_ranges_is_found_wherever_it_lies() -> None:
         net.do('r1', lambda it, n=number: it.discard('set', b'%d' % n))
     net.heal()
     net.run_until_equal(5_000)
-    assert len(net.replicas['r2'].state.writes_of('set', Kind.ADD_SET)) == 400
+    assert len(net.replicas['r2'].state.writes_of('set', SharedKind.ADD_SET)) == 400

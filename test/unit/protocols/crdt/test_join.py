@@ -10,7 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Delta, Replica, State
+from swarm_consensus.protocols.crdt import Delta, Replica, ReplicaState
 from swarm_consensus.protocols.crdt.state import whole
 
 ROBOTS = ('r1', 'r2', 'r3')
@@ -39,7 +39,7 @@ def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int)
     """Of whole states and of deltas alike, to the byte; and they only ever grow."""
     random = Random(seed)
     replicas, told = history(random, steps)
-    parts: list[Delta | State] = [each.state for each in replicas] + told
+    parts: list[Delta | ReplicaState] = [each.state for each in replicas] + told
     a, b, c = (random.choice(parts) for _ in range(3))
     ab = joined(a, b)
     assert ab.encode() == joined(b, a).encode()

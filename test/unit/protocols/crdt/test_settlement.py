@@ -9,7 +9,7 @@ from crdt_net import Net
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Kind, Replica, Settlement
+from swarm_consensus.protocols.crdt import Replica, Settlement, SharedKind
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.context import Context
 from swarm_consensus.protocols.crdt.ids import replica_id, robot_of
@@ -43,7 +43,7 @@ def test_thousands_of_robots_come_write_and_leave_and_the_context_stays_as_it_wa
     state = net.replicas['r2'].state
     assert state.context.level == ROBOTS // AT_ONCE
     assert len(state.keys()) == 3 + 10 + 1
-    assert len(state.writes_of('seen', Kind.ADD_SET)) == 10
+    assert len(state.writes_of('seen', SharedKind.ADD_SET)) == 10
     assert net.record is not None and len(net.record.retired) <= RETIRED_MAX
     assert not net.lost and not net.void
 
@@ -100,7 +100,7 @@ def test_a_robot_that_was_settled_comes_back_under_a_new_name_and_nothing_is_los
     keys = {'kept', 'late', 'count'} | ({'w'} if records > 1 else set())
     assert set(state.keys()) == keys
     assert [write[6] for write in state.writes_of('kept', 1)] == [b'2']
-    assert count_of(state.writes_of('count', Kind.COUNTER)) == 18
+    assert count_of(state.writes_of('count', SharedKind.COUNTER)) == 18
     assert not net.lost and not net.void
     assert robot_of(one.name) == 'r4' and one.name in state.context.rows
 
@@ -187,7 +187,7 @@ def storm(seed: int) -> None:
     if net.record is not None:
         assert one.level == net.record.level
     assert not net.lost
-    assert count_of(one.state.writes_of('count', Kind.COUNTER)) == total
+    assert count_of(one.state.writes_of('count', SharedKind.COUNTER)) == total
     there = set(one.state.keys()) - {'count'}
     assert {key for key in put if key not in removed} <= there
     # What is removed stays so. But a removal of a write that the swarm settled without, of which

@@ -8,7 +8,7 @@ from crdt_net import Net
 from crdt_ops import deltas, joined, random_op, read, replica
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Kind, Replica
+from swarm_consensus.protocols.crdt import Replica, SharedKind
 from swarm_consensus.protocols.crdt.state import whole
 
 
@@ -104,9 +104,11 @@ def test_what_was_written_in_two_parts_is_everywhere_soon_after_they_meet() -> N
     assert net.run_until_equal(100) <= 100
     state = net.replicas['r3'].state
     assert len([key for key in state.keys() if key.startswith('a/')]) == 300
-    assert len(state.writes_of('set', Kind.ADD_SET)) == 300
+    assert len(state.writes_of('set', SharedKind.ADD_SET)) == 300
     assert not [key for key in state.keys() if key.startswith('old/')]
-    counted = {write[3].split('/')[0]: write[6] for write in state.writes_of('count', Kind.COUNTER)}
+    counted = {
+        write[3].split('/')[0]: write[6] for write in state.writes_of('count', SharedKind.COUNTER)
+    }
     assert sorted(counted) == ['r2', 'r6']
 
 
@@ -190,7 +192,7 @@ def test_what_a_lost_disk_left_behind_is_counted_once() -> None:
         told += deltas(one)
     other.receive('r1', told[0], 0)
     other.receive('r1', told[2], 0)
-    assert len(other.state.writes_of('count', Kind.COUNTER)) == 2
+    assert len(other.state.writes_of('count', SharedKind.COUNTER)) == 2
     assert read(other.state) == read(one.state)
 
 

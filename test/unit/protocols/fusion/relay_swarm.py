@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.fusion.messages import Item, Items, Message
+from swarm_consensus.protocols.fusion.messages import Items, Message, RelayItem
 from swarm_consensus.protocols.fusion.relay import FOR_EVER, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
 from swarm_consensus.simulation.fusion.graphs import Graph
@@ -31,8 +31,8 @@ class RelaySwarm:
         self.settings = settings
         self.boots = [1] * len(graph)
         self.sequences = [0] * len(graph)
-        self.said: dict[int, Item] = {}
-        self.admitted: list[list[Item]] = [[] for _ in graph]
+        self.said: dict[int, RelayItem] = {}
+        self.admitted: list[list[RelayItem]] = [[] for _ in graph]
         self.relays = [self._boot(robot) for robot in range(len(graph))]
         self.items_sent = 0
 
@@ -42,7 +42,7 @@ class RelaySwarm:
         )
         self.admitted[robot] = []
 
-        def admit(item: Item) -> int:
+        def admit(item: RelayItem) -> int:
             self.admitted[robot].append(item)
             return FOR_EVER
 
@@ -54,10 +54,10 @@ class RelaySwarm:
         self.sequences[robot] = 0
         self.relays[robot] = self._boot(robot)
 
-    def say(self, robot: int, body: bytes, topic: str = TOPIC) -> Item:
+    def say(self, robot: int, body: bytes, topic: str = TOPIC) -> RelayItem:
         """Let a robot say something new."""
         self.sequences[robot] += 1
-        item = Item(self.names[robot], self.boots[robot], self.sequences[robot], topic, body)
+        item = RelayItem(self.names[robot], self.boots[robot], self.sequences[robot], topic, body)
         self.relays[robot].put(item)
         self.said[robot] = item
         return item

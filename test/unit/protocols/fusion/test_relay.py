@@ -13,8 +13,8 @@ from swarm_consensus.protocols.fusion.messages import (
     DIGESTS_MAX,
     TRAVEL_US_MAX,
     Hello,
-    Item,
     Items,
+    RelayItem,
     Vector,
 )
 from swarm_consensus.protocols.fusion.relay import KNOWN, REFUSED, Relay
@@ -155,9 +155,11 @@ def relay(admit: object = None, vouch: object = None, **settings: object) -> Rel
     )
 
 
-def item(origin: str = 'c', sequence: int = 1, topic: str = TOPIC, incarnation: int = 1) -> Item:
+def item(
+    origin: str = 'c', sequence: int = 1, topic: str = TOPIC, incarnation: int = 1
+) -> RelayItem:
     """An item."""
-    return Item(origin, incarnation, sequence, topic, b'x', 10)
+    return RelayItem(origin, incarnation, sequence, topic, b'x', 10)
 
 
 def sent(one: Relay, ticks: int = 100) -> list[object]:

@@ -49,16 +49,16 @@ from swarm_consensus.protocols.missions.events import (
     WorkerChanged,
 )
 from swarm_consensus.protocols.missions.operations import (
-    Append,
+    AppendCommands,
     Attempt,
-    Begin,
-    Cancel,
-    Claim,
+    AttemptHeartbeat,
+    BeginMission,
+    CancelMission,
+    ClaimMission,
     EndActivity,
     EndKind,
-    Forget,
+    ForgetMission,
     Halt,
-    Heartbeat,
     Signal,
     StartActivity,
 )
@@ -122,7 +122,7 @@ class Log:
         return row
 
     def begin(self, mission: str = 'm', lease: int = 1) -> MissionResultStatus:
-        return self.do(Begin(mission, 'deliver', b'{}', f'r{lease}', lease))
+        return self.do(BeginMission(mission, 'deliver', b'{}', f'r{lease}', lease))
 
     def append(
         self,
@@ -134,7 +134,7 @@ class Log:
         row = self.row(mission)
         given = {'epoch': row.epoch, 'commands': row.commands, 'length': len(row.history)}
         given |= changed
-        return self.do(Append(mission, **given, events=events, begun=begun))
+        return self.do(AppendCommands(mission, **given, events=events, begun=begun))
 
     def events(self, mission: str = 'm') -> list[Event]:
         return [each.event for each in self.row(mission).history]
@@ -181,17 +181,17 @@ def end(
 def test_a_mission_begins_once_with_its_worker(log: Log) -> None:
     assert log.events() == [MissionStarted('deliver', b'{}', 1), WorkerChanged('r1', 1)]
     assert log.begin() is MissionResultStatus.EXISTS
-    assert log.do(Begin('', 'x', b'')) is INVALID
-    assert log.do(Begin('n', 'x', b'', 'r9', 9)) is DONE
+    assert log.do(BeginMission('', 'x', b'')) is INVALID
+    assert log.do(BeginMission('n', 'x', b'', 'r9', 9)) is DONE
     assert log.row('n').worker == '' and log.row('n').epoch == 0
     assert log.do(Signal('none', 'x', b'')) is MissionResultStatus.NOT_FOUND
 
 
 def test_of_two_that_believe_to_be_worker_only_the_newer_appends(log: Log) -> None:
-    assert log.do(Claim('m', 1, 'r2', 2, 0)) is FENCED
+    assert log.do(ClaimMission('m', 1, 'r2', 2, 0)) is FENCED
     log.revoke(1)
-    assert log.do(Claim('m', 1, 'r2', 2, 0)) is DONE
-    assert log.do(Claim('m', 1, 'r3', 2, 0)) is CONFLICT
+    assert log.do(ClaimMission('m', 1, 'r2', 2, 0)) is DONE
+    assert log.do(ClaimMission('m', 1, 'r3', 2, 0)) is CONFLICT
     assert log.append(activity(), epoch=1) is FENCED
     assert log.do(Halt('m', 1, 5, 'old')) is FENCED
     assert log.append(activity(), epoch=2) is DONE
@@ -200,12 +200,12 @@ def test_of_two_that_believe_to_be_worker_only_the_newer_appends(log: Log) -> No
 
 def test_a_claim_needs_a_lease_and_a_worker_that_is_gone(log: Log) -> None:
     log.revoke(1)
-    assert log.do(Claim('m', 1, 'r3', 3, 0)) is INVALID
+    assert log.do(ClaimMission('m', 1, 'r3', 3, 0)) is INVALID
     log.lease(3)
-    assert log.do(Claim('m', 1, 'r3', 3, 0)) is DONE
+    assert log.do(ClaimMission('m', 1, 'r3', 3, 0)) is DONE
     log.lease(4)
-    assert log.do(Claim('m', 2, 'r3', 4, 0)) is DONE, 'its next boot need not wait'
-    assert log.do(Claim('m', 3, 'r3', 4, 0)) is FENCED, 'it has it already'
+    assert log.do(ClaimMission('m', 2, 'r3', 4, 0)) is DONE, 'its next boot need not wait'
+    assert log.do(ClaimMission('m', 3, 'r3', 4, 0)) is FENCED, 'it has it already'
 
 
 def test_commands_are_appended_once_and_in_order(log: Log) -> None:
@@ -230,10 +230,10 @@ def test_an_end_counts_only_where_the_code_has_seen_everything(log: Log) -> None
     assert log.row().status is MissionStatus.COMPLETED
     for operation in (
         Signal('m', 's', b''),
-        Cancel('m', ''),
+        CancelMission('m', ''),
         start(),
-        Claim('m', 1, 'r2', 2, 0),
-        Append('m', 1, 2, 0, (activity(3),)),
+        ClaimMission('m', 1, 'r2', 2, 0),
+        AppendCommands('m', 1, 2, 0, (activity(3),)),
     ):
         assert log.do(operation) is MissionResultStatus.CLOSED
 
@@ -339,7 +339,7 @@ def test_each_time_that_runs_out_is_told(log: Log) -> None:
     log.elapse(1)
     log.elapse(499)
     assert sorted(log.row().activities) == [1, 2, 3]
-    assert log.do(Heartbeat(attempt(3), 'r1', 1, b'half')) is DONE
+    assert log.do(AttemptHeartbeat(attempt(3), 'r1', 1, b'half')) is DONE
     log.elapse(1)
     assert log.events()[-2:] == [
         ActivityTimedOut(1, 1, Timeout.SCHEDULE_TO_START, True),
@@ -349,7 +349,7 @@ def test_each_time_that_runs_out_is_told(log: Log) -> None:
     log.elapse(500)
     assert log.events()[-1] == ActivityTimedOut(3, 1, Timeout.HEARTBEAT, False)
     assert log.row().activities[3].beat == b'half', 'the next attempt is told how far it was'
-    assert log.do(Heartbeat(attempt(3), 'r1', 1, b'late')) is CONFLICT
+    assert log.do(AttemptHeartbeat(attempt(3), 'r1', 1, b'late')) is CONFLICT
     assert log.do(start(3, of=2)) is DONE
 
 
@@ -404,13 +404,13 @@ def test_a_child_lives_with_its_parent(log: Log) -> None:
     child = log.row('m/1.1')
     assert log.events('m/1.1') == [MissionStarted('dig', b'1', 1, 'm', 1)]
     assert child.worker == ''
-    log.do(Claim('m/1.1', 0, 'r2', 2, 0))
+    log.do(ClaimMission('m/1.1', 0, 'r2', 2, 0))
     log.append(MissionCompleted(1, b'gold'), mission='m/1.1')
     ended = ChildEnded(1, MissionStatus.COMPLETED, b'gold', '', '')
     assert log.events()[-1] == ended
     log.append(ChildCancelRequested(4, 2), ChildCancelRequested(5, 2))
     assert [type(each) for each in log.events('m/1.2')].count(CancelRequested) == 1
-    log.do(Claim('m/1.2', 0, 'r2', 2, 0))
+    log.do(ClaimMission('m/1.2', 0, 'r2', 2, 0))
     log.append(MissionCancelled(1, 'asked'), mission='m/1.2')
     assert log.events()[-1] == ChildEnded(2, MissionStatus.CANCELLED, b'', '', 'asked')
     log.append(MissionFailed(6, 'Bad', 'x'))
@@ -445,8 +445,8 @@ def test_a_new_run_has_a_new_history_and_the_same_worker(log: Log) -> None:
 
 
 def test_a_mission_that_was_asked_to_end_is_asked_again_in_its_new_run(log: Log) -> None:
-    log.do(Cancel('m', 'enough'))
-    log.do(Cancel('m', 'enough'))
+    log.do(CancelMission('m', 'enough'))
+    log.do(CancelMission('m', 'enough'))
     assert log.events()[2:] == [CancelRequested('enough')]
     log.append(MissionContinued(1, b''))
     assert isinstance(log.events()[-1], CancelRequested)
@@ -457,12 +457,12 @@ def test_a_mission_that_was_stopped_goes_on_with_other_code_only(log: Log) -> No
     assert log.row().status is MissionStatus.NONDETERMINISTIC and log.row().reason == 'line 5'
     assert log.append(activity(1)) is CONFLICT
     assert log.do(Signal('m', 's', b'')) is DONE
-    assert log.do(Claim('m', 1, 'r2', 2, 77)) is FENCED
-    assert log.do(Claim('m', 1, 'r2', 2, 78)) is DONE
+    assert log.do(ClaimMission('m', 1, 'r2', 2, 77)) is FENCED
+    assert log.do(ClaimMission('m', 1, 'r2', 2, 78)) is DONE
     assert log.row().status is MissionStatus.RUNNING and log.row().reason == ''
     assert log.do(Halt('m', 2, 78, 'line 6')) is DONE
-    assert log.do(Claim('m', 2, 'r1', 1, 77)) is FENCED, 'both codes are wrong'
-    assert log.do(Claim('m', 2, 'r1', 1, 79)) is DONE
+    assert log.do(ClaimMission('m', 2, 'r1', 1, 77)) is FENCED, 'both codes are wrong'
+    assert log.do(ClaimMission('m', 2, 'r1', 1, 79)) is DONE
     assert log.append(activity(1)) is DONE
     assert log.row().codes == ()
 
@@ -493,14 +493,14 @@ def test_missions_that_have_ended_make_room(log: Log, monkeypatch: pytest.Monkey
     for name in 'bc':
         log.append(MissionCompleted(1, b''), mission=name)
     assert log.missions.get('b') is None and log.missions.get('c') is not None
-    assert log.do(Forget('m')) is CONFLICT
-    assert log.do(Forget('c')) is DONE
+    assert log.do(ForgetMission('m')) is CONFLICT
+    assert log.do(ForgetMission('c')) is DONE
     assert log.missions.get('c') is None
 
 
 def test_all_missions_together_have_a_bound(log: Log, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bounds, 'MISSIONS_BYTES_MAX', 3000)
-    results = [log.do(Begin(f'n{n}', 'x', b'i' * 500)) for n in range(6)]
+    results = [log.do(BeginMission(f'n{n}', 'x', b'i' * 500)) for n in range(6)]
     assert results.count(DONE) == 4 and results[-1] is MissionResultStatus.FULL
 
 
@@ -534,7 +534,7 @@ def random_operation(log: Log, chance: Random) -> None:
     if row is None or act == 0:
         log.begin(name, lease)
     elif act == 1:
-        log.do(Claim(name, row.epoch, f'r{lease}', lease, chance.randrange(3)))
+        log.do(ClaimMission(name, row.epoch, f'r{lease}', lease, chance.randrange(3)))
     elif act < 6:
         number = row.commands + 1
         choices: list[MissionCommandEvent] = [
@@ -563,13 +563,13 @@ def random_operation(log: Log, chance: Random) -> None:
                 [
                     StartActivity(of, robot, lease),
                     EndActivity(of, robot, lease, how, b'1', 'K', ''),
-                    Heartbeat(of, robot, lease, b'b'),
+                    AttemptHeartbeat(of, robot, lease, b'b'),
                 ]
             )
         )
     elif act == 9:
         halt = Halt(name, row.epoch, 1, 'h')
-        log.do(chance.choice([Signal(name, 's', b''), Cancel(name, 'c'), halt]))
+        log.do(chance.choice([Signal(name, 's', b''), CancelMission(name, 'c'), halt]))
     elif act == 10:
         chance.choice([log.lease, log.keep, log.revoke])(lease)  # type: ignore[operator]
     else:

@@ -23,7 +23,7 @@ from swarm_consensus.protocols.model_exchange.blobs import (
     cut,
     join,
 )
-from swarm_consensus.protocols.model_exchange.effects import Arrived, Malformed
+from swarm_consensus.protocols.model_exchange.effects import Arrived, MalformedBlob
 from swarm_consensus.protocols.model_exchange.messages import (
     HASHES_MAX,
     Chunk,
@@ -31,7 +31,7 @@ from swarm_consensus.protocols.model_exchange.messages import (
     ChunksWanted,
     Message,
 )
-from swarm_consensus.protocols.model_exchange.transfer import Transfer, TransferConfig
+from swarm_consensus.protocols.model_exchange.transfer import BlobTransfer, TransferConfig
 
 CONFIG = TransferConfig(answer_ticks=8, lacking_ticks=16)
 
@@ -58,7 +58,7 @@ class Robot:
 
     def reboot(self) -> None:
         self.boot += 1
-        self.transfer = Transfer(
+        self.transfer = BlobTransfer(
             self.config,
             Random(f'{self.seed} {self.name} {self.boot}'),
             self.kept.__contains__,
@@ -293,7 +293,7 @@ def test_a_blob_that_contradicts_itself_is_given_up_and_others_are_not():
     for bad in contradictions:
         assert Arrived(bad) not in reader.told
     assert reader.transfer.counters.malformed == sum(
-        isinstance(each, Malformed) for each in reader.told
+        isinstance(each, MalformedBlob) for each in reader.told
     )
 
 
@@ -308,7 +308,7 @@ def test_a_node_of_wrong_length_is_given_up():
     robot.carry_out()
     robot.transfer.receive('r0', Chunk(root, node))
     robot.carry_out()
-    assert robot.told == [Malformed(bad)]
+    assert robot.told == [MalformedBlob(bad)]
     assert robot.transfer.idle
 
 

@@ -25,8 +25,8 @@ from swarm_consensus.protocols.raft import (
     EntryKind,
     HardState,
     Message,
-    Outcome,
     Persist,
+    ProposalOutcome,
     ProposalResult,
     Raft,
     RaftConfig,
@@ -489,4 +489,4 @@ class Cluster:
 
     def committed(self, request_id: str) -> bool:
         result = self.result(request_id)
-        return result is not None and result.outcome is Outcome.COMMITTED
+        return result is not None and result.outcome is ProposalOutcome.COMMITTED

@@ -17,8 +17,8 @@ from swarm_consensus.protocols.raft import (
     EntryKind,
     Membership,
     Message,
-    Outcome,
     Persist,
+    ProposalOutcome,
     ProposalResult,
     Raft,
     ReadResult,
@@ -227,12 +227,12 @@ class Invariants:
         assert result.request_id not in self.results, f'{result} ended before'
         self.results[result.request_id] = result
         data = self.data[result.request_id]
-        if result.outcome is Outcome.COMMITTED:
+        if result.outcome is ProposalOutcome.COMMITTED:
             assert result.index <= len(self.committed), f'{result} is not applied'
             entry = self.committed[result.index - 1]
             assert (entry.term, entry.data) == (result.term, data), f'lost: {result}, {entry}'
             assert entry.kind is EntryKind.COMMAND
-        elif result.outcome is Outcome.REFUSED and result.reason is not Refusal.OVERLOADED:
+        elif result.outcome is ProposalOutcome.REFUSED and result.reason is not Refusal.OVERLOADED:
             # A refusal by an overloaded leader holds only where no frame is repeated.
             assert all(entry.data != data for entry in self.committed), f'{result} is committed'
             self.refused.add(data)

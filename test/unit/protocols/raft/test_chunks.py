@@ -7,9 +7,9 @@ from random import Random
 from swarm_consensus.protocols.raft import Membership, Snapshot, SnapshotChunk, SnapshotMark
 from swarm_consensus.protocols.raft.chunks import (
     PATIENCE_MAX,
-    Incoming,
-    Outgoing,
-    Source,
+    IncomingSnapshot,
+    OutgoingSnapshot,
+    SnapshotSource,
     digest_of,
 )
 
@@ -36,7 +36,7 @@ def test_pieces_in_any_order_make_the_whole_as_in_a_slow_twin() -> None:
     for _ in range(300):
         data = random.randbytes(random.randint(0, 60))
         ahead_max = random.choice([1, 3, 50])
-        incoming = Incoming(chunk(data), ahead_max)
+        incoming = IncomingSnapshot(chunk(data), ahead_max)
         twin: set[int] = set()
         while not incoming.complete:
             offset = random.randint(0, len(data) - 1)
@@ -53,13 +53,13 @@ def test_pieces_in_any_order_make_the_whole_as_in_a_slow_twin() -> None:
 
 
 def test_a_snapshot_that_is_not_what_its_digest_says_is_none() -> None:
-    incoming = Incoming(chunk(b'abcd'), 3)
+    incoming = IncomingSnapshot(chunk(b'abcd'), 3)
     incoming.take(0, b'abXd')
     assert incoming.complete and incoming.snapshot() is None
 
 
 def test_pieces_of_another_snapshot_are_known() -> None:
-    incoming = Incoming(chunk(b'abcd'), 3)
+    incoming = IncomingSnapshot(chunk(b'abcd'), 3)
     assert incoming.same(chunk(b'abcd', term=9, leader='c', offset=2, piece=b'cd'))
     for changes in (
         {'index': 8},
@@ -77,8 +77,8 @@ def test_a_transfer_ends_over_a_link_that_loses_repeats_and_reorders() -> None:
         data = random.randbytes(random.choice([0, 1, 40, 400]))
         size, window = random.choice([7, 10, 64]), random.choice([1, 3, 8])
         loss = random.choice([0, 0.2, 0.5])
-        outgoing = Outgoing(Source(Snapshot(MARK, data)))
-        incoming, reboots = Incoming(chunk(data), window), random.choice([0, 0, 2])
+        outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, data)))
+        incoming, reboots = IncomingSnapshot(chunk(data), window), random.choice([0, 0, 2])
         pieces: list[int] = []
         answers: list[int] = []
         for _ in range(20_000):
@@ -95,7 +95,7 @@ def test_a_transfer_ends_over_a_link_that_loses_repeats_and_reorders() -> None:
                     answers.append(incoming.received)
             if reboots and random.random() < 0.05:
                 reboots -= 1
-                incoming = Incoming(chunk(data), window)
+                incoming = IncomingSnapshot(chunk(data), window)
             while answers and random.random() < 0.8:
                 answer = answers.pop(random.randrange(len(answers)))
                 if random.random() >= loss:
@@ -109,7 +109,10 @@ def test_a_transfer_ends_over_a_link_that_loses_repeats_and_reorders() -> None:
 
 def test_one_lost_piece_costs_one_piece() -> None:
     data = bytes(80)
-    outgoing, incoming = Outgoing(Source(Snapshot(MARK, data))), Incoming(chunk(data), 8)
+    outgoing, incoming = (
+        OutgoingSnapshot(SnapshotSource(Snapshot(MARK, data))),
+        IncomingSnapshot(chunk(data), 8),
+    )
     sent = []
     for _ in range(20):
         while outgoing.wants(10):
@@ -130,7 +133,7 @@ def test_one_lost_piece_costs_one_piece() -> None:
 
 
 def test_what_nobody_answers_is_sent_again_more_and_more_rarely() -> None:
-    outgoing = Outgoing(Source(Snapshot(MARK, bytes(100))))
+    outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(100))))
     again = []
     for beat in range(64):
         while outgoing.wants(10):
@@ -144,7 +147,7 @@ def test_what_nobody_answers_is_sent_again_more_and_more_rarely() -> None:
 
 
 def test_a_follower_that_has_it_all_and_does_not_install_is_asked_again() -> None:
-    outgoing = Outgoing(Source(Snapshot(MARK, bytes(20))))
+    outgoing = OutgoingSnapshot(SnapshotSource(Snapshot(MARK, bytes(20))))
     outgoing.piece_sent(10)
     outgoing.answered(20, 8)
     assert outgoing.whole and not outgoing.wants(10)

@@ -10,7 +10,7 @@ from raft_cluster import Cluster, Weather
 from raft_turnover import Turnover
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.raft import Outcome, Role
+from swarm_consensus.protocols.raft import ProposalOutcome, Role
 
 _TICKS = 240
 
@@ -149,7 +149,7 @@ def heal(cluster: Cluster, voters_max: int = 0) -> None:
     leader = cluster.leaders[0]
     last = cluster.propose(leader)
     cluster.run(10)
-    assert cluster.result(last).outcome is Outcome.COMMITTED
+    assert cluster.result(last).outcome is ProposalOutcome.COMMITTED
     members = cluster[leader].status().membership.robots
     logs = {tuple(cluster.robots[name].log) for name in members}
     assert len(logs) == 1

@@ -12,8 +12,8 @@ from swarm_consensus.protocols.raft import (
     Entry,
     EntryKind,
     HeartbeatReply,
-    Outcome,
     Persist,
+    ProposalOutcome,
     Refusal,
     Role,
     TimeoutNow,
@@ -157,14 +157,14 @@ def test_proposals_and_reads_of_a_learner_end_without_a_quorum() -> None:
         swarm.crash(name)
     sent, read = swarm.propose('d', deadline_ticks=30), swarm.read('d', deadline_ticks=30)
     swarm.run(30)
-    assert swarm.result(sent).outcome is Outcome.UNKNOWN
+    assert swarm.result(sent).outcome is ProposalOutcome.UNKNOWN
     assert swarm.read_result(read).reason is Refusal.TIMEOUT
     swarm.crash('e')
     swarm.restart('e')
     held = swarm.propose('e', deadline_ticks=30)
     swarm.run(30)
     result = swarm.result(held)
-    assert (result.outcome, result.reason) == (Outcome.REFUSED, Refusal.NO_QUORUM)
+    assert (result.outcome, result.reason) == (ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
 
 
 def test_proposals_of_a_learner_survive_a_change_of_leader() -> None:

@@ -10,8 +10,8 @@ from swarm_consensus.protocols.raft import (
     AppendEntries,
     Heartbeat,
     HeartbeatReply,
-    Outcome,
     ProposalForward,
+    ProposalOutcome,
     Raft,
 )
 
@@ -125,8 +125,8 @@ def test_one_proposal_is_taken_whatever_its_size_where_nothing_is_under_way() ->
     large = swarm.propose('a', bytes(100))
     second = swarm.propose('a', b'x')
     swarm.settle()
-    assert swarm.result(large).outcome is Outcome.COMMITTED
-    assert swarm.result(second).outcome is Outcome.REFUSED
+    assert swarm.result(large).outcome is ProposalOutcome.COMMITTED
+    assert swarm.result(second).outcome is ProposalOutcome.REFUSED
     forwarded = swarm.propose('b', bytes(100))
     swarm.settle()
-    assert swarm.result(forwarded).outcome is Outcome.COMMITTED
+    assert swarm.result(forwarded).outcome is ProposalOutcome.COMMITTED

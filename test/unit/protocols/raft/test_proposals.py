@@ -9,8 +9,8 @@ from raft_cluster import Cluster
 from swarm_consensus.protocols.raft import (
     AppendEntries,
     Heartbeat,
-    Outcome,
     ProposalForward,
+    ProposalOutcome,
     ProposalReply,
     ProposalResult,
     Raft,
@@ -23,7 +23,7 @@ from swarm_consensus.protocols.raft import (
 )
 
 
-def outcome(swarm: Cluster, request_id: str) -> tuple[Outcome, Refusal]:
+def outcome(swarm: Cluster, request_id: str) -> tuple[ProposalOutcome, Refusal]:
     result = swarm.result(request_id)
     assert result is not None, f'{request_id} has not ended'
     return result.outcome, result.reason
@@ -40,14 +40,14 @@ def test_the_leaders_proposal_is_committed_at_a_place() -> None:
     swarm = elected()
     request = swarm.propose('a', b'x')
     swarm.settle()
-    assert swarm.result(request) == ProposalResult(request, Outcome.COMMITTED, 2, 1)
+    assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
 
 
 def test_a_followers_proposal_is_forwarded_and_ends_when_its_own_log_has_it() -> None:
     swarm = elected()
     request = swarm.propose('b', b'x')
     swarm.settle()
-    assert swarm.result(request) == ProposalResult(request, Outcome.COMMITTED, 2, 1)
+    assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
     assert swarm.applied('b') == [b'x']
 
 
@@ -73,7 +73,7 @@ def test_a_proposal_waits_for_a_leader() -> None:
     swarm = Cluster('abc')
     request = swarm.propose('b', b'x')
     swarm.run(60)
-    assert outcome(swarm, request) == (Outcome.COMMITTED, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
 def test_a_proposal_that_never_left_is_refused_for_no_quorum() -> None:
@@ -83,7 +83,7 @@ def test_a_proposal_that_never_left_is_refused_for_no_quorum() -> None:
         swarm.run(29)
         assert swarm.result(request) is None
         swarm.run(1)
-        assert outcome(swarm, request) == (Outcome.REFUSED, Refusal.NO_QUORUM)
+        assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
     swarm.run(100)
     assert swarm.applied('a') == []
 
@@ -93,7 +93,7 @@ def test_a_proposal_of_a_leader_that_is_cut_off_ends_unknown() -> None:
     with swarm.cut('a'):
         request = swarm.propose('a', b'x', deadline_ticks=30)
         swarm.run(30)
-        assert outcome(swarm, request) == (Outcome.UNKNOWN, Refusal.NONE)
+        assert outcome(swarm, request) == (ProposalOutcome.UNKNOWN, Refusal.NONE)
 
 
 def test_a_forwarded_proposal_without_answer_ends_unknown() -> None:
@@ -101,7 +101,7 @@ def test_a_forwarded_proposal_without_answer_ends_unknown() -> None:
     swarm.lost = lambda sender, to, message: isinstance(message, ProposalForward)
     request = swarm.propose('b', b'x', deadline_ticks=30)
     swarm.run(30)
-    assert outcome(swarm, request) == (Outcome.UNKNOWN, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.UNKNOWN, Refusal.NONE)
 
 
 def silenced() -> Cluster:
@@ -121,7 +121,7 @@ def test_a_leader_that_is_not_heard_any_more_is_not_asked_so_that_the_end_is_sur
     swarm = silenced()
     request = swarm.propose('b', b'x', deadline_ticks=30)
     swarm.run(30)
-    assert outcome(swarm, request) == (Outcome.REFUSED, Refusal.NO_QUORUM)
+    assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.NO_QUORUM)
 
 
 def test_a_leader_that_is_heard_again_is_asked() -> None:
@@ -130,7 +130,7 @@ def test_a_leader_that_is_heard_again_is_asked() -> None:
     swarm.lost = lambda sender, to, message: isinstance(message, (VoteRequest, VoteReply))
     swarm.run(20)
     assert swarm['b'].status().leader == 'a'
-    assert outcome(swarm, request) == (Outcome.COMMITTED, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
 def test_a_lost_forward_is_sent_again() -> None:
@@ -140,7 +140,7 @@ def test_a_lost_forward_is_sent_again() -> None:
     swarm.run(3)
     swarm.lost = lambda sender, to, message: False
     swarm.run(3)
-    assert outcome(swarm, request) == (Outcome.COMMITTED, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
 
 
 def test_a_forward_that_is_repeated_gets_the_same_place() -> None:
@@ -163,7 +163,7 @@ def test_a_state_machine_that_saw_the_request_ends_it() -> None:
     swarm['b'].settle(request, 2, 1)
     swarm['b'].settle('unknown', 2, 1)
     swarm.carry_out('b')
-    assert swarm.result(request) == ProposalResult(request, Outcome.COMMITTED, 2, 1)
+    assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
 
 
 def test_a_proposal_that_a_dead_leader_had_not_replicated_goes_to_the_next() -> None:
@@ -174,7 +174,7 @@ def test_a_proposal_that_a_dead_leader_had_not_replicated_goes_to_the_next() -> 
     swarm.crash('a')
     swarm.lost = lambda sender, to, message: False
     swarm.run(60)
-    assert outcome(swarm, request) == (Outcome.COMMITTED, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
     assert swarm.applied('c') == [b'x']
 
 
@@ -185,7 +185,7 @@ def test_a_leader_that_loses_its_entry_proposes_it_again_through_the_next() -> N
         swarm.run(40)
         assert swarm.role('a') is not Role.LEADER
     swarm.run(20)
-    assert outcome(swarm, request) == (Outcome.COMMITTED, Refusal.NONE)
+    assert outcome(swarm, request) == (ProposalOutcome.COMMITTED, Refusal.NONE)
     assert swarm.result(request).term == swarm['a'].term
     assert swarm.applied('e') == [b'x']
 
@@ -199,7 +199,7 @@ def test_an_entry_that_survives_a_change_of_leader_is_not_proposed_again() -> No
     swarm.lost = lambda sender, to, message: False
     swarm.elect('b')
     swarm.run(10)
-    assert swarm.result(request) == ProposalResult(request, Outcome.COMMITTED, 2, 1)
+    assert swarm.result(request) == ProposalResult(request, ProposalOutcome.COMMITTED, 2, 1)
     assert swarm.applied('c') == [b'x'], 'once'
 
 
@@ -217,7 +217,7 @@ def test_a_leader_full_of_uncommitted_bytes_refuses_and_recovers() -> None:
     with swarm.cut('a'):
         kept = swarm.propose('a', bytes(100))
         refused = swarm.propose('a', bytes(100))
-    assert outcome(swarm, refused) == (Outcome.REFUSED, Refusal.OVERLOADED)
+    assert outcome(swarm, refused) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
     swarm.run(6)
     again = swarm.propose('a', bytes(100))
     swarm.settle()
@@ -230,23 +230,23 @@ def test_an_overloaded_leader_refuses_forwarded_proposals() -> None:
     swarm.propose('a', bytes(100))
     request = swarm.propose('b', bytes(100))
     swarm.settle()
-    assert outcome(swarm, request) == (Outcome.REFUSED, Refusal.OVERLOADED)
+    assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
 
 
 def test_too_large_is_refused_at_once() -> None:
     swarm = elected(entry_bytes_max=100)
     for name in 'ab':
         request = swarm.propose(name, bytes(101))
-        assert outcome(swarm, request) == (Outcome.REFUSED, Refusal.TOO_LARGE)
+        assert outcome(swarm, request) == (ProposalOutcome.REFUSED, Refusal.TOO_LARGE)
 
 
 def test_proposals_under_way_are_bounded() -> None:
     swarm = Cluster('abc', proposals_max=2, uncommitted_bytes_max=40_000, entry_bytes_max=20_000)
     requests = [swarm.propose('b', b'x') for _ in range(3)]
-    assert outcome(swarm, requests[2]) == (Outcome.REFUSED, Refusal.OVERLOADED)
+    assert outcome(swarm, requests[2]) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
     swarm = Cluster('abc', uncommitted_bytes_max=40_000, entry_bytes_max=20_000)
     requests = [swarm.propose('b', bytes(20_000)) for _ in range(3)]
-    assert outcome(swarm, requests[2]) == (Outcome.REFUSED, Refusal.OVERLOADED)
+    assert outcome(swarm, requests[2]) == (ProposalOutcome.REFUSED, Refusal.OVERLOADED)
 
 
 def test_proposing_twice_under_one_id_gives_one_entry_and_one_result() -> None:

@@ -24,15 +24,15 @@ from swarm_consensus.protocols.raft import (
     AppendReply,
     Effects,
     HardState,
-    Outcome,
+    ProposalOutcome,
     Raft,
     Role,
     Snapshot,
 )
-from swarm_consensus.protocols.raft.chunks import Outgoing, Source
+from swarm_consensus.protocols.raft.chunks import OutgoingSnapshot, SnapshotSource
 from swarm_consensus.protocols.raft.core import Core
 from swarm_consensus.protocols.raft.log import RaftLog
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 
 SEEDS_MAX = 500
 
@@ -144,7 +144,9 @@ def heartbeat_commits_what_may_not_match(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def committed_while_the_place_went_to_another(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Raft, '_judge', lambda raft, p, entry: raft._end(p, Outcome.COMMITTED))
+    monkeypatch.setattr(
+        Raft, '_judge', lambda raft, p, entry: raft._end(p, ProposalOutcome.COMMITTED)
+    )
 
 
 def learners_count_for_commits(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -211,22 +213,22 @@ def an_empty_log_over_a_snapshot_seems_new(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def pieces_are_never_sent_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Outgoing, 'heartbeat_answered', lambda outgoing: False)
+    monkeypatch.setattr(OutgoingSnapshot, 'heartbeat_answered', lambda outgoing: False)
 
 
 def a_follower_that_lost_its_pieces_is_not_believed(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Outgoing.answered
+    original = OutgoingSnapshot.answered
 
-    def answered(outgoing: Outgoing, received: int, window_max: int) -> None:
+    def answered(outgoing: OutgoingSnapshot, received: int, window_max: int) -> None:
         original(outgoing, max(received, outgoing.received), window_max)
 
-    monkeypatch.setattr(Outgoing, 'answered', answered)
+    monkeypatch.setattr(OutgoingSnapshot, 'answered', answered)
 
 
 def each_follower_is_sent_a_snapshot_of_its_own(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Raft._point_at_source
 
-    def point_at_source(raft: Raft, group: list[Progress]) -> Source:
+    def point_at_source(raft: Raft, group: list[FollowerProgress]) -> SnapshotSource:
         fresh = [p for p in group if p.flow is not Flow.SNAPSHOT]
         return original(raft, fresh)
 

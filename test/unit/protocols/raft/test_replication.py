@@ -10,13 +10,13 @@ from raft_cluster import Cluster
 from swarm_consensus.protocols.raft import (
     AppendEntries,
     AppendReply,
-    Contradiction,
     Drop,
     Entry,
     EntryKind,
     HardState,
     Heartbeat,
     HeartbeatReply,
+    LogConflict,
     Raft,
     RaftConfig,
     Restored,
@@ -437,7 +437,7 @@ def test_a_leader_that_contradicts_what_is_committed_is_counted_said_and_not_fol
     assert [entry.term for entry in raft._log.slice(1, 4)] == [1, 1, 1, 1]
     status = raft.status()
     assert status.drops == {Drop.BELOW_COMMIT: 2} and status.leader != 'c'
-    assert status.contradictions == (Contradiction('c', place, 1, 5),)
+    assert status.contradictions == (LogConflict('c', place, 1, 5),)
     # Its disk was replaced, and it has caught up: it is a leader like any other.
     answer(raft, AppendEntries(6, 'c', 4, 1, (), 3))
     assert raft.leader == 'c' and raft.status().contradictions == ()

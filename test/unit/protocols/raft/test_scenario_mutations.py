@@ -18,10 +18,10 @@ from swarm_consensus.protocols.raft import (
     reconfiguration,
     replication,
 )
-from swarm_consensus.protocols.raft.chunks import Incoming
+from swarm_consensus.protocols.raft.chunks import IncomingSnapshot
 from swarm_consensus.protocols.raft.log import RaftLog
 from swarm_consensus.protocols.raft.memberships import Memberships
-from swarm_consensus.protocols.raft.progress import Flow, Progress
+from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
@@ -44,18 +44,18 @@ def an_old_leader_gets_no_answer(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_late_reject_is_believed(monkeypatch: pytest.MonkeyPatch) -> None:
-    def rejected(p: Progress, index: int, next_guess: int, gap: bool) -> bool:
+    def rejected(p: FollowerProgress, index: int, next_guess: int, gap: bool) -> bool:
         p.match = min(p.match, next_guess - 1)
         p.probe(next_guess)
         return True
 
-    monkeypatch.setattr(Progress, 'rejected', rejected)
+    monkeypatch.setattr(FollowerProgress, 'rejected', rejected)
 
 
 def a_hint_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Progress.rejected
+    original = FollowerProgress.rejected
     monkeypatch.setattr(
-        Progress, 'rejected', lambda p, index, guess, gap: original(p, index, index, False)
+        FollowerProgress, 'rejected', lambda p, index, guess, gap: original(p, index, index, False)
     )
 
 
@@ -87,7 +87,7 @@ def learners_campaign(monkeypatch: pytest.MonkeyPatch) -> None:
 def each_follower_gets_a_copy(monkeypatch: pytest.MonkeyPatch) -> None:
     original = Raft._send_append
 
-    def send(raft: Raft, first: int, last: int, group: list[Progress]) -> int:
+    def send(raft: Raft, first: int, last: int, group: list[FollowerProgress]) -> int:
         return max(original(raft, first, last, [p]) for p in group)
 
     monkeypatch.setattr(Raft, '_send_append', send)
@@ -122,13 +122,13 @@ def a_follower_in_need_of_a_snapshot_is_forgotten(monkeypatch: pytest.MonkeyPatc
 
 
 def a_pending_snapshot_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Progress.accepted
+    original = FollowerProgress.accepted
 
-    def accepted(p: Progress, index: int) -> None:
+    def accepted(p: FollowerProgress, index: int) -> None:
         if p.outgoing is None or p.flow is not Flow.SNAPSHOT or index >= p.outgoing.source.index:
             original(p, index)
 
-    monkeypatch.setattr(Progress, 'accepted', accepted)
+    monkeypatch.setattr(FollowerProgress, 'accepted', accepted)
 
 
 def a_write_that_a_snapshot_replaced_counts(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -142,13 +142,13 @@ def a_log_under_a_snapshot_has_no_term(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def pieces_that_come_early_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = Incoming.take
+    original = IncomingSnapshot.take
 
-    def take(incoming: Incoming, offset: int, data: bytes) -> None:
+    def take(incoming: IncomingSnapshot, offset: int, data: bytes) -> None:
         if offset <= incoming.received:
             original(incoming, offset, data)
 
-    monkeypatch.setattr(Incoming, 'take', take)
+    monkeypatch.setattr(IncomingSnapshot, 'take', take)
 
 
 def the_new_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -229,7 +229,7 @@ def any_membership_frees_a_lost_robot(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def a_loss_is_forgotten_by_any_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    def note(raft: Raft, p: Progress, token: str, round_: int = 0) -> bool:
+    def note(raft: Raft, p: FollowerProgress, token: str, round_: int = 0) -> bool:
         p.lost = token
         return True
 

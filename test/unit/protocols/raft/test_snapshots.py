@@ -19,8 +19,8 @@ from swarm_consensus.protocols.raft import (
     HeartbeatReply,
     InvariantError,
     Membership,
-    Outcome,
     Persist,
+    ProposalOutcome,
     Raft,
     RaftConfig,
     Refusal,
@@ -578,9 +578,9 @@ def test_a_proposal_whose_place_came_under_a_snapshot_ends() -> None:
     # The state machine finds the first one in its sessions; of the other nobody says anything.
     swarm['c'].settle(requests[0], 2, 1)
     swarm.carry_out('c')
-    assert swarm.result(requests[0]).outcome is Outcome.COMMITTED
+    assert swarm.result(requests[0]).outcome is ProposalOutcome.COMMITTED
     swarm.run(60)
-    assert swarm.result(requests[1]).outcome is Outcome.UNKNOWN
+    assert swarm.result(requests[1]).outcome is ProposalOutcome.UNKNOWN
     assert swarm['c'].status().proposals == 0
 
 

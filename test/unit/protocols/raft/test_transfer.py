@@ -8,8 +8,8 @@ from swarm_consensus.protocols.raft import (
     AppendReply,
     Drop,
     Message,
-    Outcome,
     ProposalForward,
+    ProposalOutcome,
     ProposalResult,
     Refusal,
     Role,
@@ -139,7 +139,7 @@ def test_proposals_during_a_transfer_go_to_the_next_leader() -> None:
     assert swarm['a'].status().last_index == 2
     swarm.run(3)
     assert swarm.leaders == ['b']
-    assert swarm.result(before) == ProposalResult(before, Outcome.COMMITTED, 2, 1)
+    assert swarm.result(before) == ProposalResult(before, ProposalOutcome.COMMITTED, 2, 1)
     for request in (own, forwarded):
         assert swarm.committed(request) and swarm.result(request).term == 2
 
@@ -163,7 +163,7 @@ def test_a_proposal_whose_deadline_comes_during_a_transfer_says_so() -> None:
     request = swarm.propose('a', deadline_ticks=5)
     swarm.run(5)
     result = swarm.result(request)
-    assert (result.outcome, result.reason) == (Outcome.REFUSED, Refusal.TRANSFERRING)
+    assert (result.outcome, result.reason) == (ProposalOutcome.REFUSED, Refusal.TRANSFERRING)
 
 
 def test_reads_are_served_during_a_transfer() -> None:

@@ -9,9 +9,9 @@ import msgspec
 import pytest
 
 from swarm_consensus.protocols.recall import (
-    Check,
     Fetch,
     Found,
+    LocalSearch,
     MemoriesWanted,
     Memory,
     MemoryNotification,
@@ -20,9 +20,9 @@ from swarm_consensus.protocols.recall import (
     Recalled,
     RecallQuestion,
     RecallReply,
-    Search,
-    Send,
+    RecallSend,
     TeamRecall,
+    VerifyScores,
 )
 from swarm_consensus.protocols.recall.responder import QUESTIONS_MAX
 from swarm_consensus.protocols.recall.team import REQUESTS_MAX
@@ -65,23 +65,23 @@ class Team:
                     busy = True
                     if isinstance(effect, Recalled):
                         self.answers.append(effect)
-                    elif isinstance(effect, Search):
+                    elif isinstance(effect, LocalSearch):
                         robot.searched(effect.asker, self._found(name, effect))
                     elif isinstance(effect, Fetch):
                         memories = {n: self._memory(name, n) for n in effect.numbers}
                         robot.fetched(effect.asker, effect.number, memories)
-                    elif isinstance(effect, Check):
+                    elif isinstance(effect, VerifyScores):
                         robot.checked(effect.number, ())
                     elif name not in self.down:
                         self._deliver(name, effect)
 
-    def _deliver(self, sender: str, send: Send) -> None:
+    def _deliver(self, sender: str, send: RecallSend) -> None:
         self.sent.append(send.message)
         for name in send.to:
             if name not in self.down and self.random.random() >= self.loss:
                 self.robots[name].receive(sender, send.message)
 
-    def _found(self, name: str, search: Search) -> RecallReply:
+    def _found(self, name: str, search: LocalSearch) -> RecallReply:
         found = [Found(n, score, event) for n, (score, _, event) in enumerate(self.memories[name])]
         found.sort(key=lambda each: -each.score)
         best = tuple(found[: search.query.count])
@@ -205,6 +205,6 @@ def test_answers_that_nobody_asked_for_change_nothing() -> None:
     assert robot.take_effects() == []
     robot.searched('a', RecallReply(1, False, ()))
     robot.receive('b', RecallReply(1, False, (Found(0, 2),)))
-    assert robot.take_effects() == [Send(('b',), MemoriesWanted(1, (0,)))]
+    assert robot.take_effects() == [RecallSend(('b',), MemoriesWanted(1, (0,)))]
     robot.receive('b', MemoryNotification(1, 9, Memory(9, 'note', 'not wanted', 0)))
     assert robot.take_effects() == []

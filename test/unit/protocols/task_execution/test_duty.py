@@ -6,7 +6,7 @@ import math
 
 import pytest
 
-from swarm_consensus.protocols.task_execution import Duty, DutySettings, Motion
+from swarm_consensus.protocols.task_execution import Duty, DutySettings, MotionHistory
 from swarm_consensus.protocols.task_execution.duty import SECOND
 
 
@@ -52,7 +52,7 @@ def test_a_robot_that_fails_again_and_again_leaves_more_to_others() -> None:
 
 
 def test_a_robot_rests_only_where_it_was_seen_to() -> None:
-    motion = Motion(0)
+    motion = MotionHistory(0)
     now_ns = 0
 
     def seen(speed: float, seconds: float, turn: float = 0.0) -> bool:

@@ -8,30 +8,30 @@ import pytest
 
 from swarm_consensus.protocols.task_execution import (
     DRIVE,
-    Begin,
     CallEnd,
-    Cancel,
-    Outcome,
-    Plan,
-    Result,
-    Sight,
+    CancelCall,
+    ExecutionInput,
+    ExecutionOutcome,
+    ExecutionPlan,
+    ExecutionResult,
+    StartCall,
     TaskExecution,
 )
 from swarm_consensus.protocols.task_execution.execution import SECOND, Effect
 
-THERE = Sight(way_m=0.1, resting=True, moved_ns=0)
-ON_ITS_WAY = Sight(way_m=5.0, resting=False, moved_ns=0)
-WORKS = Plan(works=('scan', 'pick'))
+THERE = ExecutionInput(way_m=0.1, resting=True, moved_ns=0)
+ON_ITS_WAY = ExecutionInput(way_m=5.0, resting=False, moved_ns=0)
+WORKS = ExecutionPlan(works=('scan', 'pick'))
 
 
 class Play:
     """Carries out a plan, a tenth of a second a step."""
 
-    def __init__(self, plan: Plan) -> None:
+    def __init__(self, plan: ExecutionPlan) -> None:
         self.now_ns = 7 * SECOND
         self.execution = TaskExecution(plan, self.now_ns)
 
-    def go(self, sight: Sight, seconds: float = 0.1) -> list[Effect]:
+    def go(self, sight: ExecutionInput, seconds: float = 0.1) -> list[Effect]:
         """Let time pass while the robot is seen so."""
         effects = []
         for _ in range(max(1, round(seconds * 10))):
@@ -44,35 +44,35 @@ class Play:
         self.execution.ended(call, end, reason)
 
     @property
-    def result(self) -> Result | None:
+    def result(self) -> ExecutionResult | None:
         return self.execution.result
 
 
 def test_it_drives_and_then_does_each_work_once() -> None:
     play = Play(WORKS)
-    assert play.go(THERE, 1.0) == [Begin(DRIVE)]
+    assert play.go(THERE, 1.0) == [StartCall(DRIVE)]
     for call in (0, 1):
         play.end(call, CallEnd.SUCCEEDED)
         # What is said twice, or late, changes nothing.
         play.end(call, CallEnd.ABORTED)
-        assert play.go(THERE, 1.0) == [Begin(call + 1)]
+        assert play.go(THERE, 1.0) == [StartCall(call + 1)]
         assert play.result is None
     play.end(2, CallEnd.SUCCEEDED)
     assert play.go(THERE, 1.0) == []
-    assert play.result == Result(Outcome.DONE)
+    assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
 def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
     play = Play(WORKS)
-    assert play.go(ON_ITS_WAY) == [Begin(DRIVE)]
+    assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
     play.execution.follow()
-    assert play.go(ON_ITS_WAY, 1.0) == [Begin(DRIVE)]
+    assert play.go(ON_ITS_WAY, 1.0) == [StartCall(DRIVE)]
     # It has got there, and the task has moved on just then.
     play.end(DRIVE, CallEnd.SUCCEEDED)
     play.execution.follow()
-    assert play.go(ON_ITS_WAY) == [Begin(DRIVE)]
+    assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
     play.end(DRIVE, CallEnd.SUCCEEDED)
-    assert play.go(THERE) == [Begin(1)]
+    assert play.go(THERE) == [StartCall(1)]
     play.execution.follow()
     assert play.go(THERE, 1.0) == []
     # Who is to stop follows nothing.
@@ -80,21 +80,21 @@ def test_it_drives_after_a_task_that_moves_until_its_work_has_begun() -> None:
     play.go(ON_ITS_WAY)
     play.execution.follow()
     play.execution.stop(play.now_ns)
-    assert play.go(ON_ITS_WAY) == [Cancel(DRIVE)]
+    assert play.go(ON_ITS_WAY) == [CancelCall(DRIVE)]
 
 
 @pytest.mark.parametrize(
     ('end', 'outcome'),
     [
-        (CallEnd.ABORTED, Outcome.FAILED),
-        (CallEnd.ROBOT_FAULT, Outcome.HANDED_BACK),
-        (CallEnd.REJECTED, Outcome.HANDED_BACK),
-        (CallEnd.CANCELLED, Outcome.HANDED_BACK),
-        (CallEnd.LOST, Outcome.HANDED_BACK),
+        (CallEnd.ABORTED, ExecutionOutcome.FAILED),
+        (CallEnd.ROBOT_FAULT, ExecutionOutcome.HANDED_BACK),
+        (CallEnd.REJECTED, ExecutionOutcome.HANDED_BACK),
+        (CallEnd.CANCELLED, ExecutionOutcome.HANDED_BACK),
+        (CallEnd.LOST, ExecutionOutcome.HANDED_BACK),
     ],
 )
 def test_no_work_is_begun_where_the_navigator_did_not_get_there(
-    end: CallEnd, outcome: Outcome
+    end: CallEnd, outcome: ExecutionOutcome
 ) -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
@@ -103,7 +103,7 @@ def test_no_work_is_begun_where_the_navigator_did_not_get_there(
     # The robot still rolls.
     assert play.result is None
     play.go(THERE)
-    assert play.result == Result(outcome, f'the navigator {end.value}: a wall')
+    assert play.result == ExecutionResult(outcome, f'the navigator {end.value}: a wall')
 
 
 @pytest.mark.parametrize(
@@ -116,35 +116,39 @@ def test_a_work_that_does_not_succeed_is_a_failure(end: CallEnd) -> None:
     play.go(THERE)
     play.end(1, end)
     assert play.go(THERE, 1.0) == []
-    assert play.result == Result(Outcome.FAILED, f'scan {end.value}')
+    assert play.result == ExecutionResult(ExecutionOutcome.FAILED, f'scan {end.value}')
 
 
 def test_a_navigator_that_lies_is_found_out() -> None:
     play = Play(WORKS)
     play.go(ON_ITS_WAY)
     play.end(DRIVE, CallEnd.SUCCEEDED)
-    assert play.go(Sight(way_m=5.0, resting=True, moved_ns=0)) == []
-    assert play.result == Result(Outcome.FAILED, 'the navigator has ended 5.0 m from the place')
+    assert play.go(ExecutionInput(way_m=5.0, resting=True, moved_ns=0)) == []
+    assert play.result == ExecutionResult(
+        ExecutionOutcome.FAILED, 'the navigator has ended 5.0 m from the place'
+    )
 
 
 def test_a_robot_that_does_not_know_where_it_is_reports_nothing() -> None:
-    play = Play(Plan())
+    play = Play(ExecutionPlan())
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
     assert play.go(replace(THERE, way_m=None), 60.0) == []
     assert play.result is None
     play.go(THERE)
-    assert play.result == Result(Outcome.DONE)
+    assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
 def test_a_robot_that_is_stuck_gives_up() -> None:
-    play = Play(Plan(stuck_ns=3 * SECOND))
+    play = Play(ExecutionPlan(stuck_ns=3 * SECOND))
     play.go(ON_ITS_WAY, 20.0)
-    stands = Sight(way_m=5.0, resting=True, moved_ns=play.now_ns)
+    stands = ExecutionInput(way_m=5.0, resting=True, moved_ns=play.now_ns)
     assert play.go(stands, 2.9) == []
-    assert Cancel(DRIVE) in play.go(stands, 0.5)
+    assert CancelCall(DRIVE) in play.go(stands, 0.5)
     play.go(stands, 3.0)
-    assert play.result == Result(Outcome.FAILED, 'the robot has not moved for 3 s on its way')
+    assert play.result == ExecutionResult(
+        ExecutionOutcome.FAILED, 'the robot has not moved for 3 s on its way'
+    )
 
 
 def test_a_robot_that_is_told_to_stop_has_stopped_when_it_is_at_rest() -> None:
@@ -152,12 +156,12 @@ def test_a_robot_that_is_told_to_stop_has_stopped_when_it_is_at_rest() -> None:
     play.go(ON_ITS_WAY)
     play.execution.stop(play.now_ns)
     # It is asked again and again, however long nothing is heard, for as long as it moves.
-    assert play.go(ON_ITS_WAY, 10.0).count(Cancel(DRIVE)) == 20
+    assert play.go(ON_ITS_WAY, 10.0).count(CancelCall(DRIVE)) == 20
     play.end(DRIVE, CallEnd.CANCELLED)
     play.go(ON_ITS_WAY)
     assert play.result is None
     play.go(THERE)
-    assert play.result == Result(Outcome.HANDED_BACK, 'told to stop')
+    assert play.result == ExecutionResult(ExecutionOutcome.HANDED_BACK, 'told to stop')
 
 
 @pytest.mark.parametrize(('served', 'seconds'), [(False, 0.1), (True, 2.2)])
@@ -170,34 +174,36 @@ def test_a_robot_that_stands_has_stopped_though_its_navigator_is_silent(
     play.go(ON_ITS_WAY)
     assert play.result is None
     play.go(replace(THERE, served=served), seconds)
-    assert play.result == Result(Outcome.HANDED_BACK, 'told to stop')
+    assert play.result == ExecutionResult(ExecutionOutcome.HANDED_BACK, 'told to stop')
 
 
 def test_what_was_done_when_it_was_told_to_stop_is_done() -> None:
-    play = Play(Plan(works=('pick',)))
+    play = Play(ExecutionPlan(works=('pick',)))
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
     play.go(THERE)
     play.execution.stop(play.now_ns)
-    assert play.go(THERE) == [Cancel(1)]
+    assert play.go(THERE) == [CancelCall(1)]
     play.end(1, CallEnd.SUCCEEDED)
     play.go(THERE)
-    assert play.result == Result(Outcome.DONE)
+    assert play.result == ExecutionResult(ExecutionOutcome.DONE)
 
 
 def test_work_waits_for_its_window_and_takes_its_time() -> None:
-    play = Play(Plan(opens_ns=5 * SECOND, closes_ns=6 * SECOND, stay_ns=3 * SECOND))
+    play = Play(ExecutionPlan(opens_ns=5 * SECOND, closes_ns=6 * SECOND, stay_ns=3 * SECOND))
     play.go(THERE)
     play.end(DRIVE, CallEnd.SUCCEEDED)
     play.go(THERE, 7.7)
     assert play.result is None
     play.go(THERE, 0.5)
-    assert play.result == Result(Outcome.DONE)
-    late = Play(Plan(closes_ns=SECOND))
+    assert play.result == ExecutionResult(ExecutionOutcome.DONE)
+    late = Play(ExecutionPlan(closes_ns=SECOND))
     late.go(THERE, 1.5)
     late.end(DRIVE, CallEnd.SUCCEEDED)
     late.go(THERE)
-    assert late.result == Result(Outcome.FAILED, 'it was too late to begin the work')
+    assert late.result == ExecutionResult(
+        ExecutionOutcome.FAILED, 'it was too late to begin the work'
+    )
 
 
 def at_call(call: int) -> Play:
@@ -232,8 +238,12 @@ def test_a_robot_that_is_not_seen_or_has_another_goal_gives_its_task_up(taken_ov
     assert play.result is not None
 
 
-@pytest.mark.parametrize(('call', 'outcome'), [(1, Outcome.HANDED_BACK), (2, Outcome.FAILED)])
-def test_a_missing_server_counts_only_after_work_was_done(call: int, outcome: Outcome) -> None:
+@pytest.mark.parametrize(
+    ('call', 'outcome'), [(1, ExecutionOutcome.HANDED_BACK), (2, ExecutionOutcome.FAILED)]
+)
+def test_a_missing_server_counts_only_after_work_was_done(
+    call: int, outcome: ExecutionOutcome
+) -> None:
     play = at_call(call)
     play.end(call, CallEnd.ROBOT_FAULT)
     play.go(THERE)
@@ -248,4 +258,4 @@ def test_recoveries_extend_the_stuck_timeout_up_to_a_limit(recoveries: int, limi
         assert play.go(stands, 10.0) == []
         if number < recoveries:
             stands = replace(stands, recovered_ns=play.now_ns)
-    assert play.go(stands) == [Cancel(DRIVE)]
+    assert play.go(stands) == [CancelCall(DRIVE)]

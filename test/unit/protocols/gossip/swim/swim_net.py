@@ -6,27 +6,27 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News, Send
-from swarm_consensus.protocols.gossip.swim.messages import Claim, Gossip, Message, State
+from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News, SwimSend
+from swarm_consensus.protocols.gossip.swim.messages import Claim, MemberGossip, MemberState, Message
 from swarm_consensus.protocols.gossip.swim.swim import Swim
 
 PROBE, TIMEOUT, GOSSIP = 100, 30, 20
 
 
 def alive(robot: str, incarnation: int = 1, refutations: int = 0) -> Claim:
-    return Claim(robot, incarnation, refutations, State.ALIVE)
+    return Claim(robot, incarnation, refutations, MemberState.ALIVE)
 
 
 def suspect(robot: str, accuser: str, incarnation: int = 1, refutations: int = 0) -> Claim:
-    return Claim(robot, incarnation, refutations, State.SUSPECT, accuser)
+    return Claim(robot, incarnation, refutations, MemberState.SUSPECT, accuser)
 
 
 def dead(robot: str, accuser: str, incarnation: int = 1, refutations: int = 0) -> Claim:
-    return Claim(robot, incarnation, refutations, State.DEAD, accuser)
+    return Claim(robot, incarnation, refutations, MemberState.DEAD, accuser)
 
 
 def left(robot: str, incarnation: int = 1, refutations: int = 0) -> Claim:
-    return Claim(robot, incarnation, refutations, State.LEFT)
+    return Claim(robot, incarnation, refutations, MemberState.LEFT)
 
 
 class Lone:
@@ -43,7 +43,7 @@ class Lone:
         }
         self.config = SwimConfig('me', 1, **(base | settings))
         self.swim = Swim(self.config, Random(seed))
-        self.sends: list[Send] = []
+        self.sends: list[SwimSend] = []
         self.events: list[MemberEvent] = []
         for peer in peers:
             self.swim.heard(peer, 1)
@@ -75,18 +75,18 @@ class Lone:
 
     def gossip(self, sender: str, *claims: Claim) -> None:
         """Let news come."""
-        self.hear(sender, Gossip(claims))
+        self.hear(sender, MemberGossip(claims))
 
-    def taken(self) -> list[Send]:
+    def taken(self) -> list[SwimSend]:
         """Return what was sent since the last time, and forget what was told."""
         sends, self.sends, self.events = self.sends, [], []
         return sends
 
-    def sent(self, kind: type[Any]) -> list[Send]:
+    def sent(self, kind: type[Any]) -> list[SwimSend]:
         """Return what was sent of one kind."""
         return [send for send in self.sends if isinstance(send.message, kind)]
 
-    def wait_for(self, kind: type[Any], ticks: int = 1_000) -> Send:
+    def wait_for(self, kind: type[Any], ticks: int = 1_000) -> SwimSend:
         """Let time pass until something of a kind is sent."""
         for _ in range(ticks):
             if self.sent(kind):
@@ -100,4 +100,4 @@ class Lone:
 
     def claims(self) -> list[Claim]:
         """Return all claims that were sent to all."""
-        return [c for s in self.sent(Gossip) if not s.to for c in s.message.claims]
+        return [c for s in self.sent(MemberGossip) if not s.to for c in s.message.claims]

@@ -9,7 +9,7 @@ import pytest
 from swim_net import Lone, alive, dead, left, suspect
 
 from swarm_consensus.protocols.gossip.swim.effects import News
-from swarm_consensus.protocols.gossip.swim.messages import Claim, Gossip, State
+from swarm_consensus.protocols.gossip.swim.messages import Claim, MemberGossip, MemberState
 
 
 def test_a_robot_that_is_heard_has_joined_with_no_list_to_edit():
@@ -23,13 +23,13 @@ def test_a_robot_that_is_heard_has_joined_with_no_list_to_edit():
 def test_a_suspect_is_a_member_until_it_is_declared_dead():
     me = Lone('a', 'b', 'c')
     me.gossip('a', suspect('b', 'a'))
-    assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is State.SUSPECT
+    assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is MemberState.SUSPECT
     me.gossip('a', dead('b', 'a'))
     # Heard itself a moment ago, so that one word more is only one accuser more.
-    assert me.swim.state('b') is State.SUSPECT and not me.told(News.DIED)
+    assert me.swim.state('b') is MemberState.SUSPECT and not me.told(News.DIED)
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
-    assert me.told(News.DIED) == ['b'] and me.swim.state('b') is State.DEAD
+    assert me.told(News.DIED) == ['b'] and me.swim.state('b') is MemberState.DEAD
 
 
 def test_an_accusation_is_refuted_at_once_and_by_a_greater_number():
@@ -71,11 +71,11 @@ def test_a_refutation_clears_the_suspicion_everywhere():
     me = Lone('a', 'b')
     me.gossip('a', suspect('b', 'a'))
     me.gossip('a', alive('b'))
-    assert me.swim.state('b') is State.SUSPECT
+    assert me.swim.state('b') is MemberState.SUSPECT
     me.gossip('a', alive('b', 1, 1))
-    assert me.told(News.REFUTED) == ['b'] and me.swim.state('b') is State.ALIVE
+    assert me.told(News.REFUTED) == ['b'] and me.swim.state('b') is MemberState.ALIVE
     me.gossip('a', suspect('b', 'a'))
-    assert me.swim.state('b') is State.ALIVE
+    assert me.swim.state('b') is MemberState.ALIVE
 
 
 def test_a_leave_is_told_from_a_crash_also_where_the_crash_was_told_first():
@@ -83,9 +83,9 @@ def test_a_leave_is_told_from_a_crash_also_where_the_crash_was_told_first():
     me.pass_time(1_000)
     me.gossip('a', dead('b', 'a'))
     me.gossip('a', left('b'))
-    assert me.swim.state('b') is State.LEFT and me.told(News.LEFT) == ['b']
+    assert me.swim.state('b') is MemberState.LEFT and me.told(News.LEFT) == ['b']
     me.gossip('a', dead('b', 'a'))
-    assert me.swim.state('b') is State.LEFT
+    assert me.swim.state('b') is MemberState.LEFT
 
 
 def test_a_later_boot_is_recognised_and_an_earlier_one_changes_nothing():
@@ -94,11 +94,11 @@ def test_a_later_boot_is_recognised_and_an_earlier_one_changes_nothing():
     me.pass_time(1)
     assert me.told(News.REBOOTED) == ['b']
     me.gossip('a', left('b', 1), dead('b', 'a', 1), alive('b', 1, 9))
-    assert me.swim.state('b') is State.ALIVE
+    assert me.swim.state('b') is MemberState.ALIVE
     me.gossip('a', left('b', 2))
     me.swim.heard('b', 3)
     me.pass_time(1)
-    assert me.told(News.RETURNED) == ['b'] and me.swim.state('b') is State.ALIVE
+    assert me.told(News.RETURNED) == ['b'] and me.swim.state('b') is MemberState.ALIVE
 
 
 def test_claims_give_the_same_in_whatever_order_they_come():
@@ -111,21 +111,25 @@ def test_claims_give_the_same_in_whatever_order_they_come():
         me = Lone('a')
         me.gossip('a', *order)
         found.add(me.swim.members()[1])
-    assert len(found) == 1 and found.pop().state is State.DEAD
+    assert len(found) == 1 and found.pop().state is MemberState.DEAD
 
 
 def test_the_end_of_a_robot_that_was_never_met_is_remembered_and_not_told():
     me = Lone('a')
     me.gossip('a', left('gone'))
-    assert me.swim.state('gone') is State.LEFT and not me.events
+    assert me.swim.state('gone') is MemberState.LEFT and not me.events
     # Somebody who has not heard of it says late that it is there.
     me.gossip('a', alive('gone'))
-    assert me.swim.state('gone') is State.LEFT
+    assert me.swim.state('gone') is MemberState.LEFT
 
 
 def test_who_is_gone_is_forgotten_after_a_time_that_all_count_from_its_end():
     me = Lone('a', keep_ticks=1_000, sync_ticks=100_000)
-    me.gossip('a', Claim('gone', 1, 0, State.LEFT, '', 7), Claim('old', 1, 0, State.LEFT, '', 10))
+    me.gossip(
+        'a',
+        Claim('gone', 1, 0, MemberState.LEFT, '', 7),
+        Claim('old', 1, 0, MemberState.LEFT, '', 10),
+    )
     # Ten seconds are over for the one, three are left of the other.
     assert me.swim.state('old') is None
     for _ in range(4):
@@ -138,7 +142,7 @@ def test_robots_that_are_named_are_never_forgotten():
     me = Lone('a', 'b', named=('b',), keep_ticks=100)
     me.gossip('a', left('b'))
     me.pass_time(1_000)
-    assert me.swim.state('b') is State.LEFT
+    assert me.swim.state('b') is MemberState.LEFT
 
 
 def test_members_are_bounded_and_who_is_gone_makes_room():
@@ -148,21 +152,25 @@ def test_members_are_bounded_and_who_is_gone_makes_room():
     assert me.swim.state('c') is not None and me.swim.state('d') is None
     assert me.swim.dropped['FULL'] == 1
     me.gossip('a', left('c'), alive('d'), left('e'), alive('z'))
-    assert me.swim.state('c') is None and me.swim.state('d') is State.ALIVE
-    assert me.swim.state('e') is None and me.swim.state('z') is State.ALIVE
+    assert me.swim.state('c') is None and me.swim.state('d') is MemberState.ALIVE
+    assert me.swim.state('e') is None and me.swim.state('z') is MemberState.ALIVE
 
 
 def test_strangers_are_refused_whoever_speaks_of_them():
     me = Lone('a', admitted=frozenset({'a', 'b'}))
     me.gossip('a', alive('b'), alive('stranger'))
-    me.hear('stranger', Gossip((dead('a', 'stranger'),)))
+    me.hear('stranger', MemberGossip((dead('a', 'stranger'),)))
     assert [member.robot for member in me.swim.members()] == ['a', 'b']
-    assert me.swim.state('a') is State.ALIVE and me.swim.dropped['STRANGER'] == 2
+    assert me.swim.state('a') is MemberState.ALIVE and me.swim.dropped['STRANGER'] == 2
 
 
 @pytest.mark.parametrize(
     'claim',
-    [Claim('', 1, 0, State.ALIVE), Claim('b', 1, 0, State.DEAD), Claim('b', 1, 0, State.LEFT, 'a')],
+    [
+        Claim('', 1, 0, MemberState.ALIVE),
+        Claim('b', 1, 0, MemberState.DEAD),
+        Claim('b', 1, 0, MemberState.LEFT, 'a'),
+    ],
 )
 def test_claims_that_make_no_sense_are_counted(claim):
     me = Lone('a')
@@ -176,8 +184,8 @@ def test_random_claims_never_break_a_robot_nor_let_it_go_back():
         me = Lone('a', 'b', seed=seed, members_max=6, keep_ticks=500, ticks_per_second=10)
         newest: dict[str, tuple[int, int]] = {}
         for _ in range(60):
-            state = random.choice(list(State))
-            accused = state in (State.SUSPECT, State.DEAD)
+            state = random.choice(list(MemberState))
+            accused = state in (MemberState.SUSPECT, MemberState.DEAD)
             claim = Claim(
                 random.choice(('me', 'a', 'b', 'c', 'd', 'e', 'f')), random.randrange(3),
                 random.randrange(3), state, random.choice('ab') if accused else '',

@@ -6,17 +6,17 @@ import pytest
 from swim_net import GOSSIP, PROBE, TIMEOUT, Lone, alive, dead, suspect
 
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
-from swarm_consensus.protocols.gossip.swim.effects import News, Send
-from swarm_consensus.protocols.gossip.swim.errors import ConfigError
+from swarm_consensus.protocols.gossip.swim.effects import News, SwimSend
+from swarm_consensus.protocols.gossip.swim.errors import SwimConfigError
 from swarm_consensus.protocols.gossip.swim.messages import (
     Ack,
     Digest,
-    Gossip,
+    MemberGossip,
+    MemberState,
     Nack,
     Ping,
     PingRequest,
     Roll,
-    State,
 )
 from swarm_consensus.protocols.gossip.swim.swim import Swim
 
@@ -49,7 +49,7 @@ def test_all_robots_are_asked_in_each_turn_in_a_new_order():
 def test_a_ping_is_answered():
     me = Lone('a')
     me.hear('a', Ping(9))
-    assert me.taken() == [Send(('a',), Ack(9, 'me'))]
+    assert me.taken() == [SwimSend(('a',), Ack(9, 'me'))]
 
 
 def test_who_does_not_answer_is_asked_by_others_and_then_suspected():
@@ -125,7 +125,7 @@ def test_a_helper_pings_and_passes_the_answer_on():
     (ping,) = me.sent(Ping)
     assert ping.to == ('b',)
     me.hear('b', Ack(ping.message.number, 'b'))
-    assert me.sent(Ack) == [Send(('a',), Ack(5, 'b'))]
+    assert me.sent(Ack) == [SwimSend(('a',), Ack(5, 'b'))]
     me.taken()
     me.pass_time(TIMEOUT)
     assert not me.sent(Nack)
@@ -135,7 +135,7 @@ def test_a_helper_says_that_it_does_not_reach_the_robot_either():
     me = Lone('a', 'b')
     me.hear('a', PingRequest(5, ('b',)))
     me.pass_time(TIMEOUT)
-    assert me.sent(Nack) == [Send(('a',), Nack(5, ('b',)))]
+    assert me.sent(Nack) == [SwimSend(('a',), Nack(5, ('b',)))]
 
 
 @pytest.mark.parametrize('robots', [(), ('me',), ('b', 'b'), ('',), ('a',)])
@@ -155,7 +155,7 @@ def test_requests_under_way_are_bounded():
 def test_a_suspect_is_told_when_it_is_asked_and_when_it_is_heard():
     me = Lone('a', 'b')
     me.gossip('a', suspect('b', 'a'))
-    warning = Send(('b',), Gossip((suspect('b', 'a'),)))
+    warning = SwimSend(('b',), MemberGossip((suspect('b', 'a'),)))
     me.taken()
     me.swim.heard('b', 1)
     me.pass_time(1)
@@ -212,7 +212,7 @@ def test_the_dead_are_asked_now_and_then_and_told():
         me.swim.heard('a', 1)
         me.pass_time(PROBE)
     assert [s for s in me.sent(Ping) if s.to == ('b',)]
-    assert [s for s in me.sent(Gossip) if s.to == ('b',) and s.message.claims[0].robot == 'b']
+    assert [s for s in me.sent(MemberGossip) if s.to == ('b',) and s.message.claims[0].robot == 'b']
 
 
 def test_a_dead_robot_that_is_heard_is_told_so_that_it_refutes():
@@ -224,9 +224,9 @@ def test_a_dead_robot_that_is_heard_is_told_so_that_it_refutes():
     me.swim.heard('b', 1)
     me.pass_time(1)
     # Once in a while only, however much is heard of it.
-    warnings = [s for s in me.sent(Gossip) if s.to == ('b',)]
-    assert [s.message.claims[0].state for s in warnings] == [State.DEAD]
-    me.hear('b', Gossip((alive('b', 1, 1),)))
+    warnings = [s for s in me.sent(MemberGossip) if s.to == ('b',)]
+    assert [s.message.claims[0].state for s in warnings] == [MemberState.DEAD]
+    me.hear('b', MemberGossip((alive('b', 1, 1),)))
     assert me.told(News.RETURNED) == ['b']
 
 
@@ -251,9 +251,9 @@ def test_who_leaves_says_so_and_nothing_more():
     me.taken()
     me.swim.leave()
     me.pass_time(1)
-    assert [claim.state for claim in me.claims()] == [State.LEFT]
+    assert [claim.state for claim in me.claims()] == [MemberState.LEFT]
     me.taken()
-    me.hear('a', Ping(1), Gossip((suspect('me', 'a'),)))
+    me.hear('a', Ping(1), MemberGossip((suspect('me', 'a'),)))
     me.pass_time(1_000)
     assert not me.sends and me.swim.refutations == 0
 
@@ -273,7 +273,7 @@ def test_robots_that_know_the_same_compare_a_hash_and_no_more():
     one, other = Lone('a', 'b'), Lone('a', 'b')
     digest = one.wait_for(Digest, 200_000).message
     other.hear('a', digest)
-    assert other.sent(Roll) == [Send(('a',), Roll('', '', (), False))]
+    assert other.sent(Roll) == [SwimSend(('a',), Roll('', '', (), False))]
 
 
 def test_what_another_robot_does_not_know_is_told_page_by_page():
@@ -297,7 +297,7 @@ def test_a_death_that_comes_by_comparing_is_a_suspicion_first():
     me.gossip('a', alive('b'))
     # It was never heard itself.
     me.hear('a', Roll('', '', (dead('b', 'z'),), False))
-    assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is State.SUSPECT
+    assert me.told(News.SUSPECTED) == ['b'] and me.swim.state('b') is MemberState.SUSPECT
     me.gossip('a', dead('b', 'z'))
     assert me.told(News.DIED) == ['b']
 
@@ -335,5 +335,5 @@ def test_nothing_happens_before_the_time_that_is_said():
     ],
 )
 def test_settings_that_cannot_work_are_refused(settings):
-    with pytest.raises(ConfigError):
+    with pytest.raises(SwimConfigError):
         Swim(SwimConfig('r', 1, **settings), None)

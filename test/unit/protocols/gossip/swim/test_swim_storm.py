@@ -41,7 +41,7 @@ def _a_death_counts_for_more_than_a_leave(monkeypatch):
     real = member_table.MemberTable._end
 
     def end(self, member, state, accuser, since):
-        real(self, member, member_table.State.DEAD, accuser or 'somebody', since)
+        real(self, member, member_table.MemberState.DEAD, accuser or 'somebody', since)
 
     monkeypatch.setattr(member_table.MemberTable, '_end', end)
 
