@@ -19,14 +19,10 @@ from typing import Any
 
 from bench.cbba_plain import run_plain
 from bench.rows import percentile, row
-from swarm_consensus.protocols.allocation import (
-    Bidder,
-    BidderConfig,
-    RuleScoring,
-    ScoringSetting,
-    Task,
-    Worker,
-)
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig
+from swarm_consensus.protocols.allocation.scoring import RuleScoring, ScoringSetting
+from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.runtime.wire import MESSAGES
 
 ROBOTS, TASKS, BUNDLE, DISCOUNT = 50, 300, 5, 0.999

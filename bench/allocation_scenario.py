@@ -21,16 +21,12 @@ from random import Random
 from typing import Any
 
 from bench.rows import percentile, row
-from swarm_consensus.protocols.allocation import (
-    Bidder,
-    BidderConfig,
-    OpenTasks,
-    RuleScoring,
-    ScoringSetting,
-    Task,
-    Worker,
-    sequential_greedy,
-)
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.greedy import sequential_greedy
+from swarm_consensus.protocols.allocation.scoring import RuleScoring, ScoringSetting
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 SEEDS = 30
 METHODS = ('cbba', 'greedy', 'nearest')

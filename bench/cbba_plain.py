@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 import math
 import time
 
-from swarm_consensus.protocols.allocation import Task, Worker
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 
 class PlainRobot:

@@ -33,14 +33,14 @@ from bench.swarm_processes import Robots, loopback
 from swarm_consensus.memory.embedding import Embedder, model_folder
 from swarm_consensus.memory.store import BATCH, MemoryStore
 from swarm_consensus.memory.worker import FILE
-from swarm_consensus.protocols.recall import (
+from swarm_consensus.protocols.recall.messages import (
     MESSAGE_TYPES,
     Memory,
     MemoryNotification,
     Query,
-    Question,
     RecallQuestion,
 )
+from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.transport.frame import Frame

@@ -14,7 +14,9 @@ from functools import partial
 import itertools
 import math
 
-from swarm_consensus.protocols.recall import Memory, Query, Question, RecallFindings, parse_steps
+from swarm_consensus.protocols.recall.effects import RecallFindings
+from swarm_consensus.protocols.recall.messages import Memory, Query
+from swarm_consensus.protocols.recall.steps import Question, parse_steps
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M
 
 KINDS = ('what', 'where', 'when', 'how many', 'who', 'two steps')

@@ -11,7 +11,8 @@ from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.nodes.memory_jobs import MemoryJob, carry_out
 from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.protocols.recall import Memory, Question
+from swarm_consensus.protocols.recall.messages import Memory
+from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.recall_events import RecallRequest, RecallResponse, SketchUpdate

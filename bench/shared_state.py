@@ -16,7 +16,8 @@ from typing import Any
 from pycrdt import Doc, Map
 
 from bench.rows import percentile, row
-from swarm_consensus.protocols.crdt import Replica, ReplicaConfig
+from swarm_consensus.protocols.crdt.config import ReplicaConfig
+from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.runtime.wire import MESSAGES
 
 KEYS = 1_000

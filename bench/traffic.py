@@ -19,14 +19,8 @@ import numpy as np
 
 from bench.rows import percentile, row
 from swarm_consensus.decision.types import ANY_REVISION, Command, RobotEvidence, Status
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
-    AppendReply,
-    Entry,
-    EntryKind,
-    Membership,
-    SnapshotChunk,
-)
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.protocols.raft.messages import AppendEntries, AppendReply, SnapshotChunk
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.budget import Budget, wire_bytes

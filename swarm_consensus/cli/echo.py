@@ -14,8 +14,9 @@ from swarm_consensus.cli._printing import escaped
 from swarm_consensus.cli._silence import warn_of_silence
 from swarm_consensus.decision.replicated_type import OperationCommand
 from swarm_consensus.decision.types import Command, TimeCommand
-from swarm_consensus.protocols.raft import AppendEntries, Entry, EntryKind
 from swarm_consensus.protocols.raft.changes import decode_membership
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
+from swarm_consensus.protocols.raft.messages import AppendEntries
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.codec import Buffer, Codec

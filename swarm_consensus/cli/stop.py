@@ -95,7 +95,7 @@ def report(answers: list[FleetMotion]) -> tuple[list[str], bool]:
 
     The answers are merged, since a robot missing from one may appear in another.
     """
-    from swarm_consensus.protocols.stop import HELD
+    from swarm_consensus.protocols.stop.messages import HELD
 
     robots: dict[str, RobotMotion] = {}
     for answer in answers:

@@ -44,13 +44,15 @@ from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
 from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
-from swarm_consensus.protocols.crdt import SharedItem, SharedKind
-from swarm_consensus.protocols.keyvalue import Item, ResultStatus
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.operations import SharedItem
+from swarm_consensus.protocols.keyvalue.operations import Item, ResultStatus
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
-from swarm_consensus.protocols.raft import Role
-from swarm_consensus.protocols.stop import Motion
-from swarm_consensus.protocols.tasks import ReportKind, TaskResultStatus, TaskStatus
+from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.protocols.stop.messages import Motion
+from swarm_consensus.protocols.tasks.operations import ReportKind, TaskResultStatus
+from swarm_consensus.protocols.tasks.record import TaskStatus
 from swarm_consensus.runtime.events import RobotStatus
 from swarm_consensus.runtime.stop_events import RobotMotion
 

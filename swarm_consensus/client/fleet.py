@@ -10,7 +10,7 @@ from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.stop import Motion
+from swarm_consensus.protocols.stop.messages import Motion
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.stop_events import RobotMotion
 from swarm_consensus.srv import ReleaseStop, Stop

@@ -25,7 +25,7 @@ from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation
-from swarm_consensus.protocols.keyvalue import ANY
+from swarm_consensus.protocols.keyvalue.operations import ANY
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
 # Matches the number of changes that consensus_node keeps for late subscribers by default.

@@ -19,9 +19,9 @@ from swarm_consensus.protocols.crdt import kinds
 from swarm_consensus.protocols.event_log.records import KEY_BYTES_MAX, PRODUCER_CHARACTERS_MAX
 from swarm_consensus.protocols.keyvalue.operations import KEY_CHARACTERS_MAX
 from swarm_consensus.protocols.missions import bounds
-from swarm_consensus.protocols.raft import Refusal
+from swarm_consensus.protocols.raft.effects import Refusal
 from swarm_consensus.protocols.recall import messages as recall
-from swarm_consensus.protocols.tasks import REASON_CHARACTERS_MAX
+from swarm_consensus.protocols.tasks.operations import REASON_CHARACTERS_MAX
 from swarm_consensus.runtime.raft_driver import REFUSALS
 from swarm_consensus.runtime.raft_settings import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.runtime.subject_requests import TEXT_CHARACTERS_MAX

@@ -26,7 +26,7 @@ from swarm_consensus.client.errors import LockLostError, OverrunError, SwarmClie
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyEventKind, KeyRange
 from swarm_consensus.client.loops import Deadline, Interruption, Job, Loop, ended, first_ended, race
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue import ResultStatus
+from swarm_consensus.protocols.keyvalue.operations import ResultStatus
 
 # Number of renewals per ttl.
 RENEWALS = 3

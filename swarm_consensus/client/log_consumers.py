@@ -24,7 +24,7 @@ from swarm_consensus.client.loops import Job, Loop, ended
 from swarm_consensus.decision.types import Status
 from swarm_consensus.nodes.runtime_requests import INACTIVE
 from swarm_consensus.protocols.event_log.records import Reason
-from swarm_consensus.protocols.keyvalue import ResultStatus
+from swarm_consensus.protocols.keyvalue.operations import ResultStatus
 
 # Must be shorter than the client's resend interval.
 WAIT_S = 0.8

@@ -14,7 +14,7 @@ import json
 from typing import Any, Protocol
 
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyRange
-from swarm_consensus.protocols.keyvalue import ResultStatus
+from swarm_consensus.protocols.keyvalue.operations import ResultStatus
 from swarm_consensus.protocols.values import value
 
 # Used in place of a robot name; real names never start with '@'.

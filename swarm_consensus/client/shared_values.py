@@ -8,7 +8,8 @@ from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.nodes.shared_convert import item_from_message
-from swarm_consensus.protocols.crdt import SharedItem, SharedKind
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.operations import SharedItem
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import SharedChange, SharedRead
 

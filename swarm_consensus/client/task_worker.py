@@ -19,7 +19,7 @@ from swarm_consensus.client.loops import Deadline, Job, Loop, ended, finally_awa
 from swarm_consensus.client.watches import WatchIterator
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import TaskOrder, WorkerState
-from swarm_consensus.protocols.tasks import REASON_CHARACTERS_MAX, ReportKind
+from swarm_consensus.protocols.tasks.operations import REASON_CHARACTERS_MAX, ReportKind
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ReportTask
 

@@ -31,7 +31,8 @@ from swarm_consensus.msg import TaskState as TaskStateMessage
 from swarm_consensus.nodes.message_fields import fit
 from swarm_consensus.nodes.same_fields import from_message
 from swarm_consensus.nodes.task_convert import pause_to_message, worker_from_message
-from swarm_consensus.protocols.tasks import TaskResultStatus, TaskStatus
+from swarm_consensus.protocols.tasks.operations import TaskResultStatus
+from swarm_consensus.protocols.tasks.record import TaskStatus
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.task_commands import TASKS, TASKS_WITH_DATA
 from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, Range, ReportTask

@@ -53,10 +53,15 @@ from swarm_consensus.decision.types import (
     TransactionCommand,
 )
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue import Event, KeyValueStore, Result, ResultStatus
-from swarm_consensus.protocols.missions import MissionResult, MissionResultStatus, Missions
+from swarm_consensus.protocols.keyvalue.operations import Result, ResultStatus
+from swarm_consensus.protocols.keyvalue.store import KeyValueStore
+from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.protocols.missions.operations import MissionResult, MissionResultStatus
+from swarm_consensus.protocols.missions.table import Missions
 from swarm_consensus.protocols.sessions import SessionAdmission, Sessions, parse_request_id
-from swarm_consensus.protocols.tasks import TaskBook, TaskRecord, TaskResult, TaskResultStatus
+from swarm_consensus.protocols.tasks.book import TaskBook
+from swarm_consensus.protocols.tasks.operations import TaskResult, TaskResultStatus
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.protocols.values import value
 
 EXPIRED = (

@@ -9,21 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from swarm_consensus.protocols.keyvalue import (
-    RESERVED_PREFIX,
-    Delete,
-    Event,
-    KeyValueStore,
-    Put,
-    ResultStatus,
-)
-from swarm_consensus.protocols.tasks import (
-    AddTask,
-    TaskBook,
-    TaskRecord,
-    TaskResult,
-    TaskResultStatus,
-)
+from swarm_consensus.protocols.keyvalue.operations import RESERVED_PREFIX, Delete, Put, ResultStatus
+from swarm_consensus.protocols.keyvalue.store import KeyValueStore
+from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.protocols.tasks.book import TaskBook
+from swarm_consensus.protocols.tasks.operations import AddTask, TaskResult, TaskResultStatus
+from swarm_consensus.protocols.tasks.record import TaskRecord
 
 # Format that introduced task data. The first release let users write these keys.
 TASK_DATA_FORMAT = 8

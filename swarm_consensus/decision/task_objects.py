@@ -12,15 +12,17 @@ from collections.abc import Iterator, Sequence
 
 from swarm_consensus.decision.task_data import add_with_keys, data_key, object_key
 from swarm_consensus.protocols.allocation.values import ID_CHARACTERS_MAX
-from swarm_consensus.protocols.keyvalue import Event, KeyValueStore, Put, prefix_end
-from swarm_consensus.protocols.tasks import (
+from swarm_consensus.protocols.keyvalue.operations import Put, prefix_end
+from swarm_consensus.protocols.keyvalue.store import KeyValueStore
+from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.protocols.tasks.book import TaskBook
+from swarm_consensus.protocols.tasks.operations import (
     AddTaskAtObject,
     AddTaskWithData,
     MoveTasks,
-    TaskBook,
-    TaskRecord,
     TaskResult,
 )
+from swarm_consensus.protocols.tasks.record import TaskRecord
 
 # Format that introduced tasks at objects.
 TASK_OBJECTS_FORMAT = 10

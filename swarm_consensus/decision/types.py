@@ -7,7 +7,7 @@ from typing import Annotated, final
 
 from swarm_consensus.decision.replicated_type import OperationCommand
 from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     ELAPSED_MS_MAX,
     Delete,
     Grant,
@@ -17,8 +17,8 @@ from swarm_consensus.protocols.keyvalue import (
     Revoke,
     Transaction,
 )
-from swarm_consensus.protocols.missions import AnyOperation
-from swarm_consensus.protocols.tasks import (
+from swarm_consensus.protocols.missions.operations import AnyOperation
+from swarm_consensus.protocols.tasks.operations import (
     AddTask,
     AddTaskAtObject,
     AddTaskWithData,
@@ -28,7 +28,7 @@ from swarm_consensus.protocols.tasks import (
     Renew,
     Report,
 )
-from swarm_consensus.protocols.tasks import Operation as TaskOperation
+from swarm_consensus.protocols.tasks.operations import Operation as TaskOperation
 from swarm_consensus.protocols.values import value
 
 ANY_REVISION = -1

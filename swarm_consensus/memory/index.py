@@ -16,8 +16,15 @@ import numpy as np
 from swarm_consensus.memory.columns import Array, Columns
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.protocols.names import folded
-from swarm_consensus.protocols.recall import Found, Grouping, Memory, Query
-from swarm_consensus.protocols.recall.messages import OBJECT_KIND, SCORE, SCORE_TIE
+from swarm_consensus.protocols.recall.messages import (
+    OBJECT_KIND,
+    SCORE,
+    SCORE_TIE,
+    Found,
+    Grouping,
+    Memory,
+    Query,
+)
 
 # Weight of word matches relative to semantic similarity.
 WORDS_WEIGHT = 0.3

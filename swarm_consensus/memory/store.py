@@ -17,8 +17,8 @@ from swarm_consensus.memory.errors import MemoryStoreDamaged, MemoryStoreError
 from swarm_consensus.memory.index import WORDS_WEIGHT, Index
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.stems import stems_of, word_stems
-from swarm_consensus.protocols.recall import ClaimedScore, Found, Memory, Query, Relation
-from swarm_consensus.protocols.recall.messages import SCORE
+from swarm_consensus.protocols.recall.effects import ClaimedScore
+from swarm_consensus.protocols.recall.messages import SCORE, Found, Memory, Query, Relation
 from swarm_consensus.protocols.recall.words import LEGACY, UNICODE, Analyzer
 
 if TYPE_CHECKING:

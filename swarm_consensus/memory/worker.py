@@ -16,7 +16,7 @@ from swarm_consensus.memory.errors import LanguageModelError, MemoryStoreDamaged
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.sketcher import SketchChange, Sketcher
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import Memory
+from swarm_consensus.protocols.recall.messages import Memory
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.folder import unused
 from swarm_consensus.storage.turns import Turns, emptied, started

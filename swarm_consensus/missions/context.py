@@ -22,7 +22,7 @@ from swarm_consensus.missions.places import caller
 from swarm_consensus.missions.robots import RobotBlock, RobotHandle, place
 from swarm_consensus.missions.run import MissionExecution
 from swarm_consensus.missions.step_checks import check_step, checked_name, milliseconds
-from swarm_consensus.protocols.allocation import Task as Search
+from swarm_consensus.protocols.allocation.values import Task as Search
 from swarm_consensus.protocols.missions.activity_policy import (
     ANY_ROBOT,
     OFF_DUTY,

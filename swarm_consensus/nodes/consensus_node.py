@@ -46,17 +46,14 @@ from swarm_consensus.runtime.driver import Driver, Steppable
 from swarm_consensus.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.storage import (
-    OnDamage,
-    SqlitePlace,
-    Storage,
+from swarm_consensus.storage.errors import (
     StorageDamaged,
     StorageError,
     StorageForeign,
-    StorageLocation,
     StorageVersionError,
-    open_recovering,
 )
+from swarm_consensus.storage.port import Storage
+from swarm_consensus.storage.recovery import OnDamage, SqlitePlace, StorageLocation, open_recovering
 from swarm_consensus.transport.keys import Keys
 
 # Permanent storage errors. A lock conflict or a full disk may be temporary.

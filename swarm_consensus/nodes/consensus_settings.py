@@ -37,7 +37,8 @@ from swarm_consensus.protocols.model_exchange.quantise import Encoding
 from swarm_consensus.runtime.config import TIME_PERIOD_NS, RuntimeConfig
 from swarm_consensus.runtime.events import Tuned
 from swarm_consensus.runtime.model_messages import NAME_CHARACTERS_MAX
-from swarm_consensus.storage import OnDamage, default_folder, robot_folder
+from swarm_consensus.storage.folder import default_folder, robot_folder
+from swarm_consensus.storage.recovery import OnDamage
 from swarm_consensus.transport.hashes import labels_hash
 from swarm_consensus.transport.key_files import load_keys
 from swarm_consensus.transport.keys import Keys

@@ -24,7 +24,7 @@ from swarm_consensus.msg import RadioStatus as RadioStatusMessage
 from swarm_consensus.msg import SwarmStatus as SwarmStatusMessage
 from swarm_consensus.nodes.same_fields import from_message, to_message
 from swarm_consensus.protocols.gossip.swim.messages import MemberState
-from swarm_consensus.protocols.raft import Role
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.events import (
     FlowNotification,
     FrameArrived,

@@ -20,7 +20,7 @@ from rclpy.time import Time
 from swarm_consensus.msg import KeyEvent
 from swarm_consensus.nodes import keyvalue_convert as convert
 from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.protocols.keyvalue import Event
+from swarm_consensus.protocols.keyvalue.watch import Event
 
 
 class KeyEvents:

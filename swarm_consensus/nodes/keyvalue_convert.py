@@ -11,13 +11,12 @@ from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation as KeyOperationMessage
 from swarm_consensus.msg import KeyValueItem as KeyValueItemMessage
 from swarm_consensus.nodes.same_fields import to_message
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     KEY_CHARACTERS_MAX,
     TRANSACTION_MAX,
     TTL_MS_MAX,
     Check,
     Delete,
-    Event,
     Expected,
     Grant,
     KeepAlive,
@@ -29,6 +28,7 @@ from swarm_consensus.protocols.keyvalue import (
     key_after,
     prefix_end,
 )
+from swarm_consensus.protocols.keyvalue.watch import Event
 from swarm_consensus.runtime.keyvalue_events import KeyValueResponse, RangeResponse
 from swarm_consensus.srv import KeyValue as KeyValueService
 from swarm_consensus.srv import Range as RangeService

@@ -15,8 +15,7 @@ from swarm_consensus.nodes import keyvalue_convert as convert
 from swarm_consensus.nodes.key_events import KeyEvents
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.protocols.keyvalue import WatchEnded
-from swarm_consensus.protocols.keyvalue.watch import UNTAKEN_MAX
+from swarm_consensus.protocols.keyvalue.watch import UNTAKEN_MAX, WatchEnded
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.keyvalue_events import (
     KeyValueRequest,

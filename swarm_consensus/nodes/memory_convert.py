@@ -11,14 +11,7 @@ from swarm_consensus.msg import Memory as MemoryMessage
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.nodes.same_fields import to_message
-from swarm_consensus.protocols.recall import (
-    Memory,
-    Query,
-    Question,
-    Recollection,
-    Relation,
-    parse_steps,
-)
+from swarm_consensus.protocols.recall.effects import Recollection
 from swarm_consensus.protocols.recall.messages import (
     COUNT_MAX,
     KINDS_MAX,
@@ -28,8 +21,11 @@ from swarm_consensus.protocols.recall.messages import (
     RELATIONS_MAX,
     TEXT_MAX,
     TIME_NS_MAX,
+    Memory,
+    Query,
+    Relation,
 )
-from swarm_consensus.protocols.recall.steps import relation_name
+from swarm_consensus.protocols.recall.steps import Question, parse_steps, relation_name
 from swarm_consensus.runtime.recall_events import RecallResponse
 from swarm_consensus.srv import Recall, Remember
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from swarm_consensus.decision.types import Level, Status
 from swarm_consensus.msg import Decision, MissionState, TaskState
-from swarm_consensus.protocols.recall import Memory
+from swarm_consensus.protocols.recall.messages import Memory
 
 _TASKS = {
     TaskState.DONE: 'is done',

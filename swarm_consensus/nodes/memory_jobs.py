@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import RecallReply
+from swarm_consensus.protocols.recall.messages import RecallReply
 from swarm_consensus.protocols.recall.words import UNICODE, Analyzer
 from swarm_consensus.runtime.recall_events import (
     MemoryCheck,

@@ -27,8 +27,7 @@ from swarm_consensus.nodes.memory_jobs import MemoryJob, carry_out, failure
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.parking import YieldingFuture
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.protocols.recall import Memory
-from swarm_consensus.protocols.recall.messages import NAME_MAX, TEXT_MAX
+from swarm_consensus.protocols.recall.messages import NAME_MAX, TEXT_MAX, Memory
 from swarm_consensus.protocols.recall.words import analyzer_for
 from swarm_consensus.runtime.recall_events import (
     MemoryCheck,

@@ -22,7 +22,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 
 from swarm_consensus.event_log.files import Folder
-from swarm_consensus.missions import MissionError
+from swarm_consensus.missions.errors import MissionError
 from swarm_consensus.missions.payload import pack
 from swarm_consensus.nodes.action_client import ActionClient, goal_id
 from swarm_consensus.nodes.action_types import action_of

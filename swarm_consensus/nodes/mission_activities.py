@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import threading
 
-from swarm_consensus.missions import Registry
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.runtime.activity_context import (
     ActivityCancelled,
     ActivityContext,

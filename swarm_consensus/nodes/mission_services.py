@@ -19,8 +19,7 @@ from rclpy.task import Future
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.decision.types import Status
-from swarm_consensus.missions import Registry, RegistryError
-from swarm_consensus.missions.registry import named_entry
+from swarm_consensus.missions.registry import Registry, RegistryError, named_entry
 from swarm_consensus.msg import MissionState
 from swarm_consensus.nodes import mission_convert as convert
 from swarm_consensus.nodes.managed import StartError

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.swarm_paths import expanded
-from swarm_consensus.missions import Registry
-from swarm_consensus.missions.registry import named_entry
+from swarm_consensus.missions.registry import Registry, named_entry
 from swarm_consensus.nodes.consensus_settings import robot_from
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.storage import Opened, Storage
+from swarm_consensus.storage.port import Storage
+from swarm_consensus.storage.recovery import Opened
 
 if TYPE_CHECKING:
     from swarm_consensus.recording.recorder import Make

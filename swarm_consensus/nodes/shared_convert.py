@@ -9,7 +9,8 @@ from builtin_interfaces.msg import Time
 from swarm_consensus.msg import SharedEvent as SharedEventMessage
 from swarm_consensus.msg import SharedItem as SharedItemMessage
 from swarm_consensus.msg import SharedValue as SharedValueMessage
-from swarm_consensus.protocols.crdt import Action, SharedItem, SharedKind, SharedOperation
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.operations import Action, SharedItem, SharedOperation
 from swarm_consensus.runtime.shared_events import SharedKeyChange
 from swarm_consensus.srv import SharedChange
 

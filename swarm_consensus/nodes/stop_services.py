@@ -18,8 +18,8 @@ from swarm_consensus.msg import GateState, RobotMotion, StopState
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
 from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
-from swarm_consensus.protocols.stop import Motion, parse_stop
 from swarm_consensus.protocols.stop.button import PRESSED, StopButton
+from swarm_consensus.protocols.stop.messages import Motion, parse_stop
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.stop_events import (
     ButtonUpdate,

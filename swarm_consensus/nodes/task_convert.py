@@ -7,10 +7,10 @@ import math
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
 from swarm_consensus.nodes.same_fields import to_message
-from swarm_consensus.protocols.allocation import Task, Worker
 from swarm_consensus.protocols.allocation.errors import AllocationError
-from swarm_consensus.protocols.tasks import AddTask, ReportKind, TaskRecord
-from swarm_consensus.protocols.tasks.operations import ATTEMPTS_MAX
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import ATTEMPTS_MAX, AddTask, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.runtime.task_events import TaskEnded, TaskRenewal, TaskStop
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import AddTaskWithData, ReportTask

@@ -20,10 +20,13 @@ from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
 from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 from swarm_consensus.nodes.task_departure import DepartureDeadline
-from swarm_consensus.protocols.tasks import AddTaskAtObject, Operation
-from swarm_consensus.protocols.tasks import AddTaskWithData as AddWithData
-from swarm_consensus.protocols.tasks import CancelTask as CancelOperation
-from swarm_consensus.protocols.tasks.operations import REASON_CHARACTERS_MAX
+from swarm_consensus.protocols.tasks.operations import (
+    REASON_CHARACTERS_MAX,
+    AddTaskAtObject,
+    Operation,
+)
+from swarm_consensus.protocols.tasks.operations import AddTaskWithData as AddWithData
+from swarm_consensus.protocols.tasks.operations import CancelTask as CancelOperation
 from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.runtime.task_events import (
     DrainRequest,

@@ -8,7 +8,7 @@ from typing import Any
 from swarm_consensus.decision.entry_point import load_scoring
 from swarm_consensus.decision.rule_names import is_entry_point
 from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
-from swarm_consensus.protocols.allocation import (
+from swarm_consensus.protocols.allocation.scoring import (
     RuleScoring,
     Scoring,
     ScoringSetting,

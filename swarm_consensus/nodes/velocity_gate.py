@@ -28,7 +28,8 @@ from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.velocity_topics import VelocityTopics, twist_of
-from swarm_consensus.protocols.stop import GateOrder, Motion, VelocityGate
+from swarm_consensus.protocols.stop.gate import GateOrder, VelocityGate
+from swarm_consensus.protocols.stop.messages import Motion
 
 # Period of zero velocities while the gate is closed; consensus_node gets a report every second
 # period.

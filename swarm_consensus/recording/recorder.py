@@ -10,7 +10,7 @@ import time
 from typing import Any
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Restored
+from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.recording.journal import JournalWriter
 from swarm_consensus.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
 from swarm_consensus.recording.values import ValueFormError, Values
@@ -20,7 +20,8 @@ from swarm_consensus.runtime.feature_table import INPUT_TYPES
 from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.runtime.ports import Clock, Transport
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.storage import Opened, Storage
+from swarm_consensus.storage.port import Storage
+from swarm_consensus.storage.recovery import Opened
 from swarm_consensus.transport.frame import TrafficClass
 
 # Version of the recording format; other versions are rejected.

@@ -12,7 +12,8 @@ from typing import Any
 
 from swarm_consensus.decision.types import Decision
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Persist, Restored
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.recording.recorder import FORMAT, VALUES, Make, RecordedCall
@@ -23,7 +24,7 @@ from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_TEXTS
 from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.storage import StorageFull
+from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.storage.port import Recovered
 from swarm_consensus.transport.frame import Frame
 

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 import hashlib
 
 from swarm_consensus.runtime.ports import Clock, Transport
-from swarm_consensus.storage import Storage, StorageFull
+from swarm_consensus.storage.errors import StorageFull
+from swarm_consensus.storage.port import Storage
 from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 from swarm_consensus.transport.frame import Frame
 

@@ -17,7 +17,8 @@ from swarm_consensus.protocols.agreement.messages import Piece, Statement
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.agreement.slots import contradiction
 from swarm_consensus.protocols.agreement.subject import standing_hash
-from swarm_consensus.protocols.raft import Raft, Role
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Misbehaved, Notice, Output

@@ -12,8 +12,9 @@ from collections.abc import Callable
 import threading
 from typing import Any
 
-from swarm_consensus.missions import MissionError, Registry
+from swarm_consensus.missions.errors import MissionError
 from swarm_consensus.missions.payload import pack, unpack
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.missions.operations import EndKind
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.mission_events import ActivityEnded, ActivityHeartbeat, ActivityJob

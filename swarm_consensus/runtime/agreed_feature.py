@@ -32,7 +32,7 @@ from swarm_consensus.runtime.features import NEVER, Feature
 from swarm_consensus.runtime.shared_records import split_records
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.runtime.wire import MESSAGES, RECORDS
-from swarm_consensus.storage import StorageFull
+from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.transport.frame import Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.transport.guard import Receipt
 from swarm_consensus.transport.hashes import swarm_hash

@@ -12,8 +12,19 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from swarm_consensus.protocols import crdt, raft
 from swarm_consensus.protocols.agreement import messages as agreement
+from swarm_consensus.protocols.crdt.messages import Pull, StateDigest
+from swarm_consensus.protocols.raft.messages import (
+    AppendEntries,
+    AppendReply,
+    Heartbeat,
+    HeartbeatReply,
+    ReadReply,
+    ReadRequest,
+    SnapshotChunk,
+    SnapshotReply,
+    VoteRequest,
+)
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.peer_tracker import Presence
 
@@ -21,17 +32,17 @@ from swarm_consensus.runtime.peer_tracker import Presence
 _ABOUT: dict[type[Any], Callable[[Any], object]] = {
     # Each carries an increasing counter: a term, round, match index or number.
     Presence: lambda message: (),
-    raft.HeartbeatReply: lambda message: (),
-    raft.SnapshotReply: lambda message: (),
-    raft.ReadRequest: lambda message: (),
-    raft.ReadReply: lambda message: (),
+    HeartbeatReply: lambda message: (),
+    SnapshotReply: lambda message: (),
+    ReadRequest: lambda message: (),
+    ReadReply: lambda message: (),
     # A heartbeat that expects a reply is never replaced by one that does not.
-    raft.Heartbeat: lambda message: message.round > 0,
+    Heartbeat: lambda message: message.round > 0,
     # Each rejection refers to a different log position.
-    raft.AppendReply: lambda message: None if message.rejected else (),
-    raft.AppendEntries: lambda message: message.prev_index,
-    raft.SnapshotChunk: lambda message: (message.index, message.offset),
-    raft.VoteRequest: lambda message: message.pre,
+    AppendReply: lambda message: None if message.rejected else (),
+    AppendEntries: lambda message: message.prev_index,
+    SnapshotChunk: lambda message: (message.index, message.offset),
+    VoteRequest: lambda message: message.pre,
     agreement.Piece: lambda message: (
         message.subject, message.epoch, message.proposer, message.index
     ),
@@ -41,8 +52,8 @@ _ABOUT: dict[type[Any], Callable[[Any], object]] = {
     agreement.StandingsWanted: lambda message: message.after,
     agreement.Standings: lambda message: message.after,
     Accusation: lambda message: message.first.sender,
-    crdt.StateDigest: lambda message: (),
-    crdt.Pull: lambda message: (),
+    StateDigest: lambda message: (),
+    Pull: lambda message: (),
 }  # fmt: skip
 
 

@@ -8,9 +8,9 @@ from random import Random
 
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import AnyCommand
-from swarm_consensus.missions import Registry
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Raft
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.carried_items import CarriedItems
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
@@ -23,8 +23,8 @@ from swarm_consensus.runtime.requests import Requests
 from swarm_consensus.runtime.robot_searches import RobotSearches
 from swarm_consensus.runtime.sender import Sender
 from swarm_consensus.runtime.step_interlock import StepInterlock
-from swarm_consensus.storage import Storage
 from swarm_consensus.storage.chunks import Chunks
+from swarm_consensus.storage.port import Storage
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.keys import Keys

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable
 import threading
 
-from swarm_consensus.storage import Storage
+from swarm_consensus.storage.port import Storage
 from swarm_consensus.storage.wrapper import Arguments, StorageWrapper
 
 

@@ -7,8 +7,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.protocols.gossip.swim.messages import MemberState
-from swarm_consensus.protocols.keyvalue import WatchEnded
-from swarm_consensus.protocols.raft import Role
+from swarm_consensus.protocols.keyvalue.watch import WatchEnded
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.runtime.former_names import EVENT_MODULES, FORMER_NAMES

@@ -7,7 +7,7 @@ The robots cannot tell which data is right, so each keeps its own and the operat
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.raft import LogConflict, RaftStatus
+from swarm_consensus.protocols.raft.status import LogConflict, RaftStatus
 from swarm_consensus.runtime.events import Notice, Output
 
 WHAT_TO_DO = (

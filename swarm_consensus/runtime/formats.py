@@ -17,8 +17,8 @@ from typing import Annotated
 
 from swarm_consensus.decision.replicated import FORMAT_KEY, ReplicatedState
 from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.keyvalue import Expected, Put
-from swarm_consensus.protocols.raft import Membership
+from swarm_consensus.protocols.keyvalue.operations import Expected, Put
+from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.keyvalue_events import KeyValueRequest

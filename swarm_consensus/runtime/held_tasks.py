@@ -6,9 +6,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 import math
 
-from swarm_consensus.protocols.allocation import Worker
-from swarm_consensus.protocols.allocation.values import NUMBER_MAX
-from swarm_consensus.protocols.tasks import ReportKind, TaskRecord
+from swarm_consensus.protocols.allocation.values import NUMBER_MAX, Worker
+from swarm_consensus.protocols.tasks.operations import ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.runtime.config import SECOND
 
 

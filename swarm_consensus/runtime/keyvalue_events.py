@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue import Event, Item, Operation, Result, Transaction
+from swarm_consensus.protocols.keyvalue.operations import Item, Operation, Result, Transaction
+from swarm_consensus.protocols.keyvalue.watch import Event
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

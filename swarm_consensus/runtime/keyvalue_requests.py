@@ -8,18 +8,17 @@ from typing import get_args
 
 from swarm_consensus.decision.replicated import EXPIRED
 from swarm_consensus.decision.types import Status, TransactionCommand, keyvalue_command
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     RESERVED_PREFIX,
     Delete,
-    Event,
     KeyOperation,
     Operation,
     Put,
     Result,
     ResultStatus,
     Transaction,
-    Watches,
 )
+from swarm_consensus.protocols.keyvalue.watch import Event, Watches
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import NEVER, Feature

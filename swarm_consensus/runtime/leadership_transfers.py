@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.raft import TransferEnd, TransferResult
+from swarm_consensus.protocols.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import NEVER, Feature

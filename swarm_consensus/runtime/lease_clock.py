@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.keyvalue import ELAPSED_MS_MAX
+from swarm_consensus.protocols.keyvalue.operations import ELAPSED_MS_MAX
 from swarm_consensus.runtime.config import MILLISECOND
 
 

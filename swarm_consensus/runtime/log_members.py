@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
-from swarm_consensus.protocols import allocation
-from swarm_consensus.protocols.raft import MESSAGE_TYPES, Membership, Raft, VoteRequest
+from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
+from swarm_consensus.protocols.raft.entry import Membership
+from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES, VoteRequest
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest
 from swarm_consensus.runtime.model_messages import MODEL_MESSAGES
@@ -21,7 +23,7 @@ GUESTS_IN_LOG_FORMAT = 10
 
 _OF_RAFT = frozenset(MESSAGE_TYPES)
 _OF_MEMBERS: frozenset[type[Any]] = frozenset(
-    {*allocation.MESSAGE_TYPES, *MODEL_MESSAGES, HandoverRequest, HandoverReply}
+    {*ALLOCATION_MESSAGE_TYPES, *MODEL_MESSAGES, HandoverRequest, HandoverReply}
 )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from swarm_consensus.protocols.raft import MESSAGE_TYPES
+from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES
 from swarm_consensus.runtime.admission import Admission, NotNamed
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.core import Core

@@ -12,13 +12,6 @@ from dataclasses import dataclass, replace
 
 from swarm_consensus.decision.replicated import Outcome
 from swarm_consensus.missions.texts import short
-from swarm_consensus.protocols.missions import (
-    Activity,
-    ActivityState,
-    MissionResult,
-    MissionResultStatus,
-    MissionRow,
-)
 from swarm_consensus.protocols.missions.activities import may_run
 from swarm_consensus.protocols.missions.activity_policy import (
     ANY_ROBOT,
@@ -38,8 +31,11 @@ from swarm_consensus.protocols.missions.operations import (
     AttemptHeartbeat,
     EndActivity,
     EndKind,
+    MissionResult,
+    MissionResultStatus,
     StartActivity,
 )
+from swarm_consensus.protocols.missions.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.missions import MissionResult
 from swarm_consensus.protocols.missions.events import MissionStatus, Recorded
 from swarm_consensus.protocols.missions.operations import (
     BeginMission,
     CancelMission,
     EndKind,
     ForgetMission,
+    MissionResult,
     Signal,
 )
 from swarm_consensus.protocols.values import value

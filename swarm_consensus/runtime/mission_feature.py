@@ -14,13 +14,9 @@ import hashlib
 from typing import get_args
 
 from swarm_consensus.decision.replicated import Applied, Outcome
-from swarm_consensus.missions import Interpreter, MissionCode, NonDeterminismError
-from swarm_consensus.protocols.missions import (
-    ActivityState,
-    MissionResult,
-    MissionResultStatus,
-    MissionRow,
-)
+from swarm_consensus.missions.errors import NonDeterminismError
+from swarm_consensus.missions.interpreter import Interpreter
+from swarm_consensus.missions.registry import MissionCode
 from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT
 from swarm_consensus.protocols.missions.bounds import MESSAGE_CHARACTERS_MAX
 from swarm_consensus.protocols.missions.events import (
@@ -29,7 +25,14 @@ from swarm_consensus.protocols.missions.events import (
     MissionStatus,
     event_bytes,
 )
-from swarm_consensus.protocols.missions.operations import AppendCommands, ClaimMission, Halt
+from swarm_consensus.protocols.missions.operations import (
+    AppendCommands,
+    ClaimMission,
+    Halt,
+    MissionResult,
+    MissionResultStatus,
+)
+from swarm_consensus.protocols.missions.rows import ActivityState, MissionRow
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output

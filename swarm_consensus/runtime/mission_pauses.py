@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from swarm_consensus.missions import Interpreter
 from swarm_consensus.missions.handles import ANY_STEP, TimerHandle
-from swarm_consensus.protocols.missions import MissionRow
+from swarm_consensus.missions.interpreter import Interpreter
 from swarm_consensus.protocols.missions.activity_policy import ROBOT_ACTIVITY
 from swarm_consensus.protocols.missions.bounds import APPEND_EVENTS_MAX
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, PAUSE_MS, Pause
+from swarm_consensus.protocols.missions.rows import MissionRow
 from swarm_consensus.runtime.config import MILLISECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.mission_requests import MISSIONS

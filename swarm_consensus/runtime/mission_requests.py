@@ -7,8 +7,9 @@ from dataclasses import replace
 
 from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
 from swarm_consensus.decision.types import MissionCommand
-from swarm_consensus.missions import Interpreter, MissionError, Registry
-from swarm_consensus.protocols.missions import MissionResult, MissionResultStatus, MissionRow
+from swarm_consensus.missions.errors import MissionError
+from swarm_consensus.missions.interpreter import Interpreter
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
 from swarm_consensus.protocols.missions.events import (
     MissionCancelled,
@@ -16,7 +17,13 @@ from swarm_consensus.protocols.missions.events import (
     MissionFailed,
     MissionStatus,
 )
-from swarm_consensus.protocols.missions.operations import BeginMission, Operation
+from swarm_consensus.protocols.missions.operations import (
+    BeginMission,
+    MissionResult,
+    MissionResultStatus,
+    Operation,
+)
+from swarm_consensus.protocols.missions.rows import MissionRow
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.log_members import LogMembers

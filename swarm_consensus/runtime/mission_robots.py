@@ -16,8 +16,7 @@ import hashlib
 import json
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.protocols.allocation import Task
-from swarm_consensus.protocols.missions import Activity, ActivityState, MissionRow
+from swarm_consensus.protocols.allocation.values import Task
 from swarm_consensus.protocols.missions.activity_policy import OFF_DUTY, ROBOT_ACTIVITY
 from swarm_consensus.protocols.missions.events import ActivityStarted
 from swarm_consensus.protocols.missions.operations import (
@@ -26,6 +25,7 @@ from swarm_consensus.protocols.missions.operations import (
     EndKind,
     StartActivity,
 )
+from swarm_consensus.protocols.missions.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_lease import MissionLease
 from swarm_consensus.runtime.mission_requests import MISSIONS

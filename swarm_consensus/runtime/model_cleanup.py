@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarm_consensus.protocols.raft import Raft
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.config import SECOND
 
 # Delay between cleanups and after boot. It lets peers re-announce their contributions, whose chunks

@@ -23,15 +23,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from swarm_consensus.protocols.raft import (
-    AppendReply,
-    Message,
-    Promise,
-    Restored,
-    VoteReply,
-    VoteRequest,
-    is_kept,
-)
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.raft.messages import AppendReply, Message, VoteReply, VoteRequest
+from swarm_consensus.protocols.raft.promises import Promise, is_kept
 from swarm_consensus.runtime.events import BeginAgain, Notice, Output
 from swarm_consensus.runtime.peer_tracker import NameInUse
 

@@ -16,7 +16,7 @@ from typing import Any, Protocol
 
 from swarm_consensus.decision.replicated import Outcome, ReplicatedState
 from swarm_consensus.decision.types import AnyCommand, Status
-from swarm_consensus.protocols.raft import Raft
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Output

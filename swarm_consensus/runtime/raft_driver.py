@@ -11,18 +11,17 @@ from operator import call
 
 from swarm_consensus.decision.replicated import Applied, ReplicatedState
 from swarm_consensus.decision.types import AnyCommand, Decision, Status, TimeCommand
-from swarm_consensus.protocols.keyvalue import Event, Result
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.keyvalue.operations import Result
+from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.protocols.raft.effects import (
     Effects,
-    Entry,
-    EntryKind,
     ProposalOutcome,
     ProposalResult,
     ReadResult,
     Refusal,
-    Role,
-    Snapshot,
 )
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Snapshot
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import Feature, with_own
@@ -34,7 +33,7 @@ from swarm_consensus.runtime.snapshots import continues, encode_state, restore_s
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.runtime.voter_changes import VoterChanges
 from swarm_consensus.runtime.wire import format_of
-from swarm_consensus.storage import StorageFull
+from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.transport.errors import MalformedError
 from swarm_consensus.transport.frame import TrafficClass
 

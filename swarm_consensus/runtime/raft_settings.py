@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from swarm_consensus.protocols.raft import RaftConfig
+from swarm_consensus.protocols.raft.config import RaftConfig
 from swarm_consensus.runtime.config import RuntimeConfig
 
 # Bytes of a frame reserved in addition to the entries of an append.

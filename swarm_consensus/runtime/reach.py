@@ -26,8 +26,9 @@ from swarm_consensus.protocols.gossip.swim.messages import (
     Nack,
     PingRequest,
 )
-from swarm_consensus.protocols.raft import Raft, Role
 from swarm_consensus.protocols.raft.quorum import has_quorum
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.peer_tracker import PeerTracker

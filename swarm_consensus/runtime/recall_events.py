@@ -3,16 +3,9 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.recall import (
-    ClaimedScore,
-    Coverage,
-    Memory,
-    Query,
-    Question,
-    RecallFindings,
-    RecallReply,
-    Sketch,
-)
+from swarm_consensus.protocols.recall.effects import ClaimedScore, Coverage, RecallFindings
+from swarm_consensus.protocols.recall.messages import Memory, Query, RecallReply, Sketch
+from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

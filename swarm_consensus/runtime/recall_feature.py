@@ -8,18 +8,20 @@ may.
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.recall import (
-    MESSAGE_TYPES,
+from swarm_consensus.protocols.recall.effects import (
     Fetch,
     LocalSearch,
-    Message,
     Recalled,
-    RecallQuestion,
-    RecallReply,
     RecallSend,
-    TeamRecall,
     VerifyScores,
 )
+from swarm_consensus.protocols.recall.messages import (
+    MESSAGE_TYPES,
+    Message,
+    RecallQuestion,
+    RecallReply,
+)
+from swarm_consensus.protocols.recall.team import TeamRecall
 from swarm_consensus.protocols.recall.words import analyzer_for
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core

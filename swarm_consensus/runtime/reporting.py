@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.protocols.gossip.swim.swim import MemberView
-from swarm_consensus.protocols.raft import Membership, RaftStatus
+from swarm_consensus.protocols.raft.entry import Membership
+from swarm_consensus.protocols.raft.status import RaftStatus
 from swarm_consensus.runtime.admission import Admission
 from swarm_consensus.runtime.belief_flow import BeliefFlow
 from swarm_consensus.runtime.core import Core

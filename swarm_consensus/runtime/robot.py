@@ -12,10 +12,12 @@ from random import Random
 from typing import Any, TypeVar
 
 from swarm_consensus.decision.replicated import ReplicatedState
-from swarm_consensus.missions import Registry
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import Raft, Restored, Role
-from swarm_consensus.protocols.tasks import TaskBook
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.protocols.tasks.book import TaskBook
 from swarm_consensus.runtime.admission import Admission
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.belief_flow import BeliefFlow
@@ -61,8 +63,8 @@ from swarm_consensus.runtime.snapshots import restore_state
 from swarm_consensus.runtime.subject_requests import SubjectRequests
 from swarm_consensus.runtime.voter_changes import VoterChanges, begin
 from swarm_consensus.runtime.wire import FORMATS, MESSAGES
-from swarm_consensus.storage import Storage
 from swarm_consensus.storage.chunks import Chunks, MemoryChunks
+from swarm_consensus.storage.port import Storage
 from swarm_consensus.transport.codec import Codec
 from swarm_consensus.transport.frame import DIRECT_BIT, DIRECT_FORMAT, FrameCounters, TrafficClass
 from swarm_consensus.transport.guard import Guard

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from swarm_consensus.protocols.allocation import Task
+from swarm_consensus.protocols.allocation.values import Task
 
 
 class RobotSearches:

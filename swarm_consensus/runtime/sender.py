@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 
-from swarm_consensus.protocols.raft import AppendEntries, Heartbeat, Send
+from swarm_consensus.protocols.raft.effects import Send
+from swarm_consensus.protocols.raft.messages import AppendEntries, Heartbeat
 from swarm_consensus.protocols.values import replace
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.coalescing import coalescing_key

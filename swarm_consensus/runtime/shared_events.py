@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols import crdt
+from swarm_consensus.protocols.crdt.operations import SharedItem, SharedOperation
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 
@@ -17,7 +17,7 @@ class SharedRequest(FeatureInput):
     """
 
     key: int
-    operation: crdt.SharedOperation
+    operation: SharedOperation
     timeout_ns: int
     request_id: str = ''
 
@@ -90,7 +90,7 @@ class SharedReadResponse(FeatureOutput):
     """
 
     key: int
-    items: tuple[crdt.SharedItem, ...]
+    items: tuple[SharedItem, ...]
     more: bool = False
 
 
@@ -99,7 +99,7 @@ class SharedKeyChange:
     """Current value of a changed shared key; no items means that it was removed."""
 
     key: str
-    items: tuple[crdt.SharedItem, ...]
+    items: tuple[SharedItem, ...]
 
 
 @value

@@ -16,9 +16,17 @@ from collections import deque
 from typing import get_args
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols import crdt
-from swarm_consensus.protocols.keyvalue import Expected, Put
-from swarm_consensus.protocols.raft import Role
+from swarm_consensus.protocols.crdt.config import ReplicaConfig
+from swarm_consensus.protocols.crdt.effects import ReplicaEffects
+from swarm_consensus.protocols.crdt.kinds import Write as CrdtWrite
+from swarm_consensus.protocols.crdt.local_writes import WriteRefusedError
+from swarm_consensus.protocols.crdt.messages import MESSAGE_TYPES as CRDT_MESSAGE_TYPES
+from swarm_consensus.protocols.crdt.messages import Message, Pull, StateDigest
+from swarm_consensus.protocols.crdt.operations import items_at, page
+from swarm_consensus.protocols.crdt.replica import Replica
+from swarm_consensus.protocols.crdt.settlement import Settlement
+from swarm_consensus.protocols.keyvalue.operations import Expected, Put
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
@@ -36,12 +44,12 @@ from swarm_consensus.runtime.shared_events import (
 )
 from swarm_consensus.runtime.shared_records import SETTLEMENTS, records_of, restored, split_records
 from swarm_consensus.runtime.shared_watches import SharedWatches
-from swarm_consensus.storage import StorageFull
+from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.transport.errors import EncodeError, MalformedError
 from swarm_consensus.transport.frame import TrafficClass
 from swarm_consensus.transport.guard import Receipt
 
-SHARED_MESSAGES = crdt.MESSAGE_TYPES
+SHARED_MESSAGES = CRDT_MESSAGE_TYPES
 # Key of the latest settlement record in the committed key-value store; its version is the level.
 SETTLED_KEY = 'swarm_consensus/shared_state/settled'
 # Request key of this robot's settlement proposal; user request keys are never negative.
@@ -67,10 +75,10 @@ LOOK_DIGESTS = 20
 NAMED_MAX = 10
 
 
-def replica_config(config: RuntimeConfig) -> crdt.ReplicaConfig:
+def replica_config(config: RuntimeConfig) -> ReplicaConfig:
     """Return the settings of the replica."""
     digest_ticks = max(1, config.shared_digest_ns // config.tick_ns)
-    return crdt.ReplicaConfig(
+    return ReplicaConfig(
         robot=config.robot,
         others=tuple(robot for robot in config.robots if robot != config.robot),
         digest_ticks=digest_ticks,
@@ -106,7 +114,7 @@ class SharedFeature(Feature):
         self._origin_ms = core.incarnation - core.now_ns // MILLISECOND
         _, records = split_records(core.records)
         image, self._requests = restored(records)
-        self.replica = crdt.Replica(
+        self.replica = Replica(
             replica_config(config), core.incarnation, core.random_for('shared'), image
         )
         self._watches = SharedWatches()
@@ -114,13 +122,13 @@ class SharedFeature(Feature):
         # yet.
         self._early: deque[tuple[SharedRequest, int]] = deque()
         self._waiting: dict[int, tuple[int, bool]] = {}
-        self._held: crdt.ReplicaEffects | None = None
+        self._held: ReplicaEffects | None = None
         # Whether anything has happened since the effects were last taken.
         self._stirred = True
         self._version = 0
         self._look_period_ns = LOOK_DIGESTS * config.shared_digest_ns
         self._look_ns = core.now_ns + self._look_period_ns
-        self._looked: crdt.Settlement | None = None
+        self._looked: Settlement | None = None
 
     @property
     def held(self) -> bool:
@@ -189,7 +197,7 @@ class SharedFeature(Feature):
         try:
             now_ms = self._milliseconds(now_ns)
             found = self.replica.apply(request.operation, now_ms, request_id)
-        except crdt.WriteRefusedError as error:
+        except WriteRefusedError as error:
             outputs.append(SharedResponse(request.key, Status.REFUSED, str(error)))
             return
         if request.request_id:
@@ -199,9 +207,9 @@ class SharedFeature(Feature):
     def _read(self, request: SharedReadRequest) -> SharedReadResponse:
         state = self.replica.state
         if request.name:
-            return SharedReadResponse(request.key, crdt.items_at(state, request.name))
+            return SharedReadResponse(request.key, items_at(state, request.name))
         count_max = min(request.count_max, READ_COUNT_MAX)
-        items, more = crdt.page(state, request.prefix, request.after, count_max, READ_BYTES_MAX)
+        items, more = page(state, request.prefix, request.after, count_max, READ_BYTES_MAX)
         return SharedReadResponse(request.key, items, more)
 
     def expire(self, now_ns: int, outputs: list[Output]) -> None:
@@ -224,10 +232,10 @@ class SharedFeature(Feature):
     # -- peers -------------------------------------------------------------------------------------
 
     def receive(
-        self, receipt: Receipt[object], message: crdt.Message, now_ns: int, outputs: list[Output]
+        self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
         """Process a shared state message from a peer."""
-        if isinstance(message, crdt.Pull) and self._sender.waits(TrafficClass.BULK):
+        if isinstance(message, Pull) and self._sender.waits(TrafficClass.BULK):
             # Earlier answers are still waiting for the byte budget; the peer will pull again.
             self.replica.dropped['BUSY'] += 1
         elif self._held is None:
@@ -267,7 +275,7 @@ class SharedFeature(Feature):
             for send in effects.send:
                 if send.to:
                     self._sender.offer(send.message, (send.to,), in_class=TrafficClass.BULK)
-                elif isinstance(send.message, crdt.StateDigest):
+                elif isinstance(send.message, StateDigest):
                     self._sender.gossip_later(send.message)
                 else:
                     self._sender.offer(send.message)
@@ -277,9 +285,9 @@ class SharedFeature(Feature):
         for key, (_, found) in self._waiting.items():
             outputs.append(SharedResponse(key, Status.DECIDED, '', found))
         self._waiting.clear()
-        outputs += self._watches.take(lambda key: crdt.items_at(self.replica.state, key))
+        outputs += self._watches.take(lambda key: items_at(self.replica.state, key))
 
-    def _keep(self, effects: crdt.ReplicaEffects, outputs: list[Output]) -> bool:
+    def _keep(self, effects: ReplicaEffects, outputs: list[Output]) -> bool:
         """Persist the effects before anything is sent; return whether that succeeded."""
         if effects.keep is not None:
             try:
@@ -344,7 +352,7 @@ class SharedFeature(Feature):
         self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 
 
-def _tell_lost(effects: crdt.ReplicaEffects, outputs: list[Output]) -> None:
+def _tell_lost(effects: ReplicaEffects, outputs: list[Output]) -> None:
     """Warn the operator about discarded writes."""
     if effects.lost:
         text = (
@@ -361,7 +369,7 @@ def _tell_lost(effects: crdt.ReplicaEffects, outputs: list[Output]) -> None:
         outputs.append(Notice(text, warning=True))
 
 
-def _named(writes: tuple[crdt.Write, ...]) -> str:
+def _named(writes: tuple[CrdtWrite, ...]) -> str:
     names = sorted({write[0] for write in writes})
     more = f' and {len(names) - NAMED_MAX} more keys' if len(names) > NAMED_MAX else ''
     return ', '.join(names[:NAMED_MAX]) + more

@@ -11,10 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Annotated
 
-from swarm_consensus.protocols import crdt
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.crdt.kinds import KEY_CHARACTERS_MAX
+from swarm_consensus.protocols.crdt.effects import Image, ReplicaMetadata, ReplicaWrite
+from swarm_consensus.protocols.crdt.kinds import KEY_CHARACTERS_MAX, Write
+from swarm_consensus.protocols.crdt.settlement import Settlement
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.shared_requests import PREFIX, RecentRequests
 from swarm_consensus.runtime.stop_records import STOPS_KEY
@@ -37,12 +38,12 @@ class KeptWrite:
 
 # Persistent format: never change the number, fields or meaning of a kind.
 _WRITES: Codec[KeptWrite] = Codec({1: KeptWrite})
-_STANDINGS: Codec[crdt.ReplicaMetadata] = Codec({1: crdt.ReplicaMetadata})
+_STANDINGS: Codec[ReplicaMetadata] = Codec({1: ReplicaMetadata})
 # Also persistent: stored in the committed key-value store.
-SETTLEMENTS: Codec[crdt.Settlement] = Codec({1: crdt.Settlement})
+SETTLEMENTS: Codec[Settlement] = Codec({1: Settlement})
 
 
-def records_of(keep: crdt.ReplicaWrite) -> list[Record]:
+def records_of(keep: ReplicaWrite) -> list[Record]:
     """Return the records that persist a batch."""
     records = [
         Record(
@@ -69,7 +70,7 @@ def split_records(records: Iterable[Record]) -> tuple[list[Record], list[Record]
     return others, shared
 
 
-def restored(records: Iterable[Record]) -> tuple[crdt.Image | None, RecentRequests]:
+def restored(records: Iterable[Record]) -> tuple[Image | None, RecentRequests]:
     """
     Return the stored replica image (None if absent) and the completed requests.
 
@@ -78,17 +79,17 @@ def restored(records: Iterable[Record]) -> tuple[crdt.Image | None, RecentReques
     """
     writes: list[Record] = []
     requests: list[Record] = []
-    standing: crdt.ReplicaMetadata | None = None
+    standing: ReplicaMetadata | None = None
     for record in records:
         if record.data is not None and record.key == STANDING_KEY:
             standing = _STANDINGS.decode(record.data)
         else:
             (writes if record.key.startswith(_PREFIX) else requests).append(record)
-    image = None if standing is None else crdt.Image(standing, _writes_in(writes))
+    image = None if standing is None else Image(standing, _writes_in(writes))
     return image, RecentRequests(requests)
 
 
-def _writes_in(records: Sequence[Record]) -> tuple[crdt.Write, ...]:
+def _writes_in(records: Sequence[Record]) -> tuple[Write, ...]:
     writes = []
     for record in records:
         assert record.data is not None, f'{record.key} is on the disk without data'

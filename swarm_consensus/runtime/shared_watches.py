@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from swarm_consensus.protocols import crdt
+from swarm_consensus.protocols.crdt.operations import SharedItem
 from swarm_consensus.runtime.shared_events import SharedKeyChange, SharedNotification
 
 WATCHES_MAX = 256
@@ -63,7 +63,7 @@ class SharedWatches:
                     watch.keys[key] = None
             self._news = True
 
-    def take(self, read: Callable[[str], tuple[crdt.SharedItem, ...]]) -> list[SharedNotification]:
+    def take(self, read: Callable[[str], tuple[SharedItem, ...]]) -> list[SharedNotification]:
         """Return the notifications to send now."""
         if not self._news:
             return []

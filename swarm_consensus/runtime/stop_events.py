@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from swarm_consensus.decision.stop_releases import ReleaseOutcome
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.stop import GateOrder, Motion, Stop
+from swarm_consensus.protocols.stop.gate import GateOrder
+from swarm_consensus.protocols.stop.messages import Motion, Stop
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

@@ -20,15 +20,9 @@ from swarm_consensus.decision.stop_releases import (
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.gossip.swim.messages import Ping
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
-from swarm_consensus.protocols.stop import (
-    HELD,
-    FleetStop,
-    GateOrder,
-    HoldNews,
-    Motion,
-    StopConfig,
-    StopNews,
-)
+from swarm_consensus.protocols.stop.fleet_stop import FleetStop, StopConfig
+from swarm_consensus.protocols.stop.gate import GateOrder
+from swarm_consensus.protocols.stop.messages import HELD, HoldNews, Motion, StopNews
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
@@ -49,7 +43,7 @@ from swarm_consensus.runtime.stop_events import (
 from swarm_consensus.runtime.stop_records import kept_stops, stops_record
 from swarm_consensus.runtime.stop_routes import StopRoutes
 from swarm_consensus.runtime.wire import FORMATS
-from swarm_consensus.storage import StorageFull
+from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.transport.frame import DIRECT_FORMAT
 from swarm_consensus.transport.guard import Receipt
 

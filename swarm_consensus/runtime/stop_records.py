@@ -7,7 +7,7 @@ from typing import Annotated
 
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.stop import STOPS_MAX, Stop
+from swarm_consensus.protocols.stop.messages import STOPS_MAX, Stop
 from swarm_consensus.protocols.values import value
 from swarm_consensus.transport.codec import Codec
 

@@ -12,8 +12,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from swarm_consensus.protocols.stop import StopNews
-from swarm_consensus.protocols.stop.messages import MotionQuery, MotionReport
+from swarm_consensus.protocols.stop.messages import MotionQuery, MotionReport, StopNews
 
 # Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10

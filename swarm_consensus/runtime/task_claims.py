@@ -8,8 +8,10 @@ the mission's history records the chosen robot.
 from __future__ import annotations
 
 from swarm_consensus.decision.replicated import Outcome, ReplicatedState
-from swarm_consensus.protocols.allocation import Bidder, Worker
-from swarm_consensus.protocols.tasks import Award, TaskRecord
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.values import Worker
+from swarm_consensus.protocols.tasks.operations import Award
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.held_tasks import way_s
 from swarm_consensus.runtime.proposals import Proposals

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.decision.replicated import EXPIRED
 from swarm_consensus.decision.types import ObjectTaskCommand, TaskWithDataCommand, task_command
-from swarm_consensus.protocols.tasks import (
+from swarm_consensus.protocols.tasks.operations import (
     AddTaskAtObject,
     AddTaskWithData,
     MoveTasks,

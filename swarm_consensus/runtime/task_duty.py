@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.protocols.tasks import Renew, TaskResult, TaskResultStatus
+from swarm_consensus.protocols.tasks.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.held_tasks import HeldTask
 from swarm_consensus.runtime.proposals import Proposals

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import Worker
-from swarm_consensus.protocols.tasks import (
+from swarm_consensus.protocols.allocation.values import Worker
+from swarm_consensus.protocols.tasks.operations import (
     AddTask,
     AddTaskWithData,
     CancelTask,
     ReportKind,
-    TaskRecord,
     TaskResult,
 )
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

@@ -18,16 +18,12 @@ from collections.abc import Iterable
 from typing import Any, get_args
 
 from swarm_consensus.decision.replicated import Applied
-from swarm_consensus.protocols.allocation import (
-    MESSAGE_TYPES,
-    Bidder,
-    Message,
-    ScoringError,
-    Task,
-    Worker,
-)
-from swarm_consensus.protocols.allocation.messages import Bids, BidsHash
-from swarm_consensus.protocols.tasks import AddTaskWithData, TaskRecord, TaskStatus
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.errors import ScoringError
+from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES, Bids, BidsHash, Message
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTaskWithData
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output

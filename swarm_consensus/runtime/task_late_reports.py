@@ -9,7 +9,8 @@ reports the result.
 from __future__ import annotations
 
 from swarm_consensus.decision.replicated import Outcome, ReplicatedState
-from swarm_consensus.protocols.tasks import Award, ReportKind, TaskRecord, TaskStatus
+from swarm_consensus.protocols.tasks.operations import Award, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.proposals import Proposals
 from swarm_consensus.runtime.task_commands import TASKS

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.tasks import AddTaskAtObject
+from swarm_consensus.protocols.tasks.operations import AddTaskAtObject
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput
 

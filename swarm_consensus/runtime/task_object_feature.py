@@ -12,15 +12,9 @@ import math
 
 from swarm_consensus.decision.replicated import Outcome
 from swarm_consensus.decision.task_objects import tasks_at_objects
-from swarm_consensus.protocols.raft import Role
-from swarm_consensus.protocols.tasks import (
-    MOVES_MAX,
-    CancelTask,
-    MoveTasks,
-    TaskMove,
-    TaskRecord,
-    TaskStatus,
-)
+from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.protocols.tasks.operations import MOVES_MAX, CancelTask, MoveTasks, TaskMove
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output

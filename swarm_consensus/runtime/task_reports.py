@@ -4,15 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from swarm_consensus.protocols.allocation import (
-    Bend,
-    Bidder,
-    Difference,
-    Scoring,
-    Task,
-    UserPathScoring,
-    Worker,
-)
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.bundle import Bend
+from swarm_consensus.protocols.allocation.scoring import Scoring, UserPathScoring
+from swarm_consensus.protocols.allocation.terms import Difference
+from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.runtime.events import Notice, Output
 
 # Maximum number of missing capabilities to report.

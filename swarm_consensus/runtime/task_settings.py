@@ -4,14 +4,9 @@ from __future__ import annotations
 
 from dataclasses import field
 
-from swarm_consensus.protocols.allocation import (
-    BidderConfig,
-    Method,
-    RuleScoring,
-    Scoring,
-    ScoringSetting,
-)
-from swarm_consensus.protocols.tasks import TTL_MS_MAX
+from swarm_consensus.protocols.allocation.config import BidderConfig, Method
+from swarm_consensus.protocols.allocation.scoring import RuleScoring, Scoring, ScoringSetting
+from swarm_consensus.protocols.tasks.operations import TTL_MS_MAX
 from swarm_consensus.protocols.values import value
 
 _MILLISECOND = 1_000_000

@@ -8,8 +8,9 @@ committed.
 from __future__ import annotations
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.protocols.allocation import Worker
-from swarm_consensus.protocols.tasks import Report, ReportKind, TaskRecord, TaskResult, TaskStatus
+from swarm_consensus.protocols.allocation.values import Worker
+from swarm_consensus.protocols.tasks.operations import Report, ReportKind, TaskResult
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output

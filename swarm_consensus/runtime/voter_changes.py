@@ -6,22 +6,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.raft import (
-    ChangeEnd,
-    ChangeResult,
-    Membership,
-    Persist,
-    Restored,
-    Snapshot,
-    SnapshotMark,
-)
+from swarm_consensus.protocols.raft.effects import ChangeEnd, ChangeResult, Persist
+from swarm_consensus.protocols.raft.entry import Membership, Restored, Snapshot, SnapshotMark
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.log_members import GUESTS_IN_LOG_FORMAT
 from swarm_consensus.runtime.membership_events import VoterChangeRequest, VoterChangeResponse
-from swarm_consensus.storage import Storage
+from swarm_consensus.storage.port import Storage
 
 # Changes run one at a time; this limits the requests waiting for a response.
 CHANGES_MAX = 64

@@ -29,14 +29,20 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
-from swarm_consensus.protocols import allocation, crdt, raft, recall
 from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
+from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
+from swarm_consensus.protocols.crdt.messages import MESSAGE_TYPES as CRDT_MESSAGE_TYPES
+from swarm_consensus.protocols.crdt.messages import Delta, Dots, Pull, Pulled, StateDigest
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim
 from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActivity, EndKind, Pause
-from swarm_consensus.protocols.stop import HoldNews, StopNews
+from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPES
+from swarm_consensus.protocols.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
+from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES
+from swarm_consensus.protocols.recall.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
+from swarm_consensus.protocols.stop.messages import HoldNews, StopNews
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat
@@ -73,7 +79,7 @@ ALLOCATION_KINDS_FROM = 112
 RECALL_KINDS_FROM = 120
 
 MESSAGE_KINDS: dict[int, type[Any]] = {
-    **dict(enumerate(raft.MESSAGE_TYPES, start=RAFT_KINDS_FROM)),
+    **dict(enumerate(RAFT_MESSAGE_TYPES, start=RAFT_KINDS_FROM)),
     CONTRIBUTION_KIND: RobotEvidence,
     **dict(enumerate(fusion.MESSAGE_TYPES, start=FUSION_KINDS_FROM)),
     NO_EVIDENCE_KIND: NoEvidence,
@@ -91,10 +97,10 @@ MESSAGE_KINDS: dict[int, type[Any]] = {
     HOLD_NEWS_KIND: HoldNews,
     **dict(enumerate(LINK_MESSAGES, start=LINK_KINDS_FROM)),
     **dict(enumerate(event_log.MESSAGE_TYPES, start=STREAM_KINDS_FROM)),
-    **dict(enumerate(crdt.MESSAGE_TYPES, start=SHARED_KINDS_FROM)),
+    **dict(enumerate(CRDT_MESSAGE_TYPES, start=SHARED_KINDS_FROM)),
     **dict(enumerate(MODEL_MESSAGES, start=MODEL_KINDS_FROM)),
-    **dict(enumerate(allocation.MESSAGE_TYPES, start=ALLOCATION_KINDS_FROM)),
-    **dict(enumerate(recall.MESSAGE_TYPES, start=RECALL_KINDS_FROM)),
+    **dict(enumerate(ALLOCATION_MESSAGE_TYPES, start=ALLOCATION_KINDS_FROM)),
+    **dict(enumerate(RECALL_MESSAGE_TYPES, start=RECALL_KINDS_FROM)),
 }
 
 # Payload types of COMMAND entries. They are persisted, so their numbers never change either.
@@ -129,14 +135,14 @@ FORMATS: dict[type[Any], int] = {
     **dict.fromkeys((Reachability, *LINK_MESSAGES), DIRECT_FORMAT),
     TaskWithDataCommand: TASK_DATA_FORMAT,
     ObjectTaskCommand: TASK_OBJECTS_FORMAT,
-    **dict.fromkeys(recall.MESSAGE_TYPES, 11),
+    **dict.fromkeys(RECALL_MESSAGE_TYPES, 11),
     **dict.fromkeys(event_log.MESSAGE_TYPES, event_log.FORMAT),
 }
 
 # Messages exchanged only between robots listed in swarm.yaml; guests are excluded.
 NAMED_ONLY: frozenset[type[Any]] = frozenset(
     {
-        *raft.MESSAGE_TYPES,
+        *RAFT_MESSAGE_TYPES,
         HandoverRequest,
         HandoverReply,
         Accusation,
@@ -144,8 +150,8 @@ NAMED_ONLY: frozenset[type[Any]] = frozenset(
         fusion.Shares,
         fusion.Estimate,
         *MODEL_MESSAGES,
-        *allocation.MESSAGE_TYPES,
-        *recall.MESSAGE_TYPES,
+        *ALLOCATION_MESSAGE_TYPES,
+        *RECALL_MESSAGE_TYPES,
     }
 )
 
@@ -158,14 +164,14 @@ OUTCOMES: Codec[EpochOutcome] = Codec({1: EpochOutcome})
 # These frames must be small enough for a proof to hold two; catch-up messages are not urgent.
 _AGREEMENT = {agreement.Piece, agreement.PiecesWanted, agreement.Statement}
 _BULK = (
-    raft.BULK_TYPES
+    RAFT_BULK_TYPES
     | {Accusation, *agreement.MESSAGE_TYPES} - _AGREEMENT
-    | {crdt.Pull, crdt.Dots, crdt.Pulled, swim.Roll}
-    | {*MODEL_MESSAGES, *recall.MESSAGE_TYPES, *event_log.MESSAGE_TYPES}
+    | {Pull, Dots, Pulled, swim.Roll}
+    | {*MODEL_MESSAGES, *RECALL_MESSAGE_TYPES, *event_log.MESSAGE_TYPES}
 )
-_BELIEF = {RobotEvidence, *fusion.MESSAGE_TYPES, crdt.Delta, crdt.StateDigest}
-_BELIEF |= {*allocation.MESSAGE_TYPES, NoEvidence}
-_URGENT = raft.ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
+_BELIEF = {RobotEvidence, *fusion.MESSAGE_TYPES, Delta, StateDigest}
+_BELIEF |= {*ALLOCATION_MESSAGE_TYPES, NoEvidence}
+_URGENT = RAFT_ELECTION_TYPES | {Presence, NameInUse, HandoverRequest, HandoverReply}
 _URGENT |= {*swim.MESSAGE_TYPES} - _BULK
 _URGENT |= {KnownFormat, NotNamed, Reachability, StopNews, HoldNews}
 # If a type is listed twice, the later class wins; unlisted types use the LOG class.

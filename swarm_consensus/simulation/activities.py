@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import threading
 
-from swarm_consensus.missions import Registry
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.runtime.activity_context import ActivityContext
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
-from swarm_consensus.protocols.raft import Persist
+from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.robot import RobotRuntime

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Protocol
 
-from swarm_consensus.missions import Registry
+from swarm_consensus.missions.registry import Registry
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Output, StatusReport
 from swarm_consensus.runtime.mission_events import ActivityJob, ActivityStop, StoppedNotification

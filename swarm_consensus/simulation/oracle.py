@@ -13,7 +13,7 @@ from swarm_consensus.decision.types import (
     KeyValueCommand,
     TimeCommand,
 )
-from swarm_consensus.protocols.raft import Entry, EntryKind
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
 from swarm_consensus.protocols.sessions import parse_request_id
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_table import COMMANDS

@@ -12,8 +12,10 @@ from collections.abc import Iterator, Mapping
 
 from swarm_consensus.decision.stop_releases import StopReleases
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.crdt import SharedItem, items_at
-from swarm_consensus.protocols.raft import InvariantError, Membership, Role
+from swarm_consensus.protocols.crdt.operations import SharedItem, items_at
+from swarm_consensus.protocols.raft.entry import Membership
+from swarm_consensus.protocols.raft.errors import InvariantError
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.shared_feature import SharedFeature
 

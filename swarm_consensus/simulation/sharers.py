@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from random import Random
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.crdt import Action, SharedOperation
+from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.shared_events import SharedRequest, SharedResponse

@@ -11,9 +11,10 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from swarm_consensus.missions import Delivery, Mission, Registry
+from swarm_consensus.missions.context import Mission
 from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT
+from swarm_consensus.missions.registry import Registry
+from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT, Delivery
 from swarm_consensus.protocols.missions.operations import BeginMission, EndKind
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input

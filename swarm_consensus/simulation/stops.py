@@ -15,8 +15,9 @@ from random import Random
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.missions.operations import CancelMission
-from swarm_consensus.protocols.raft import Restored
-from swarm_consensus.protocols.stop import Motion, Stop, VelocityGate
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.stop.gate import VelocityGate
+from swarm_consensus.protocols.stop.messages import Motion, Stop
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import NameTaken, Output

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.raft import Role
 from swarm_consensus.protocols.raft.quorum import has_quorum
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import NameTaken, Output

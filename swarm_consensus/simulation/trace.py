@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.protocols.raft import Persist, Restored
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.runtime.events import Output, StatusReport
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.simulation.frame_reader import FrameReader

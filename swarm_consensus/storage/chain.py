@@ -15,7 +15,7 @@ from __future__ import annotations
 import struct
 import zlib
 
-from swarm_consensus.protocols.raft import Entry
+from swarm_consensus.protocols.raft.entry import Entry
 
 CHAIN_START = 0
 _ENTRY = struct.Struct('<QQBI')

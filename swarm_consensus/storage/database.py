@@ -9,7 +9,7 @@ from pathlib import Path
 import sqlite3
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import HardState
+from swarm_consensus.protocols.raft.entry import HardState
 from swarm_consensus.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.storage.folder import storage_error, sync_folder
 from swarm_consensus.storage.record_rows import RecordChange, RecordRows

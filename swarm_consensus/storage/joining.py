@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from swarm_consensus.protocols.raft import Entry, InvariantError, Persist, SnapshotMark
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, SnapshotMark
+from swarm_consensus.protocols.raft.errors import InvariantError
 
 
 def require_joined(

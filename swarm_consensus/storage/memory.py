@@ -13,7 +13,8 @@ from enum import Enum
 from pathlib import Path
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import Entry, HardState, Persist, Snapshot, SnapshotMark
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.storage.joining import require_joined

@@ -6,7 +6,8 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Entry, HardState, Persist, Restored, Snapshot
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, HardState, Restored, Snapshot
 from swarm_consensus.protocols.values import value
 
 

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Protocol
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Restored
+from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.errors import StorageDamaged
 from swarm_consensus.storage.port import Recovered, Storage

@@ -14,7 +14,7 @@ import json
 import struct
 import zlib
 
-from swarm_consensus.protocols.raft import HardState, Membership, Snapshot, SnapshotMark
+from swarm_consensus.protocols.raft.entry import HardState, Membership, Snapshot, SnapshotMark
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.chain import CHAIN_START
 

@@ -26,7 +26,8 @@ import sqlite3
 import struct
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import Entry, EntryKind, Persist, Snapshot, SnapshotMark
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
 from swarm_consensus.protocols.values import replace
 from swarm_consensus.storage.chain import link
 from swarm_consensus.storage.database import (

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TypeVarTuple
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Persist
+from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.storage.port import Recovered, Storage
 
 Arguments = TypeVarTuple('Arguments')

@@ -18,7 +18,7 @@ from rclpy.action.client import ClientGoalHandle
 from rclpy.client import Client
 
 from swarm_consensus.nodes.action_client import goal_id
-from swarm_consensus.protocols.task_execution import CallEnd
+from swarm_consensus.protocols.task_execution.execution import CallEnd
 
 # A server counts as gone after this long; discovery may lose it briefly.
 AWAY_S = 2.0

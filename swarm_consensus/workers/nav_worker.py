@@ -34,18 +34,17 @@ from swarm_consensus.nodes.simulated_time import SimulatedClock
 from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
 from swarm_consensus.nodes.task_departure import DepartureDeadline
 from swarm_consensus.protocols.allocation.values import NUMBER_MAX
-from swarm_consensus.protocols.task_execution import (
+from swarm_consensus.protocols.task_execution.duty import Duty, DutySettings
+from swarm_consensus.protocols.task_execution.execution import (
     DRIVE,
     CallEnd,
-    Duty,
-    DutySettings,
     ExecutionInput,
     ExecutionOutcome,
     ExecutionPlan,
-    MotionHistory,
     StartCall,
     TaskExecution,
 )
+from swarm_consensus.protocols.task_execution.motion import MotionHistory
 from swarm_consensus.workers.calls import WorkCall
 from swarm_consensus.workers.localization import RobotLocation, RobotLocator
 from swarm_consensus.workers.navigator import Navigator

@@ -20,7 +20,7 @@ from rclpy.qos import qos_profile_action_status_default
 from std_msgs.msg import Header
 
 from swarm_consensus.nodes.action_client import ActionClient
-from swarm_consensus.protocols.task_execution import CallEnd
+from swarm_consensus.protocols.task_execution.execution import CallEnd
 from swarm_consensus.workers.calls import ActionCall, ServerPresence, Told
 from swarm_consensus.workers.nav2_errors import robot_fault
 

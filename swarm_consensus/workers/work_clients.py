@@ -10,7 +10,7 @@ from rclpy.callback_groups import CallbackGroup
 from swarm_consensus.composition.works import CallKind, Work
 from swarm_consensus.nodes.action_client import ActionClient
 from swarm_consensus.nodes.managed import ManagedNode
-from swarm_consensus.protocols.task_execution import CallEnd
+from swarm_consensus.protocols.task_execution.execution import CallEnd
 from swarm_consensus.workers.calls import (
     ActionCall,
     ServerPresence,

@@ -16,9 +16,12 @@ from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.state_image import StateImage
 from swarm_consensus.protocols.agreement.effects import CaughtUp, Decided
 from swarm_consensus.protocols.agreement.instance import Instance
-from swarm_consensus.protocols.raft import AppendReply, Effects, HardState, Raft
 from swarm_consensus.protocols.raft.changes import begin, finish
+from swarm_consensus.protocols.raft.effects import Effects
+from swarm_consensus.protocols.raft.entry import HardState
 from swarm_consensus.protocols.raft.log import RaftLog
+from swarm_consensus.protocols.raft.messages import AppendReply
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.protocols.sessions import SessionAdmission, Sessions
 from swarm_consensus.runtime.agreed_subject import AgreedSubject
 from swarm_consensus.runtime.agreed_subjects import AgreedSubjects

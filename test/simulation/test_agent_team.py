@@ -11,7 +11,7 @@ from swarm_testing.mission_swarm import MissionSwarm
 from swarm_consensus.examples.agent_team import team
 from swarm_consensus.missions import Registry
 from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.allocation import Worker
+from swarm_consensus.protocols.allocation.values import Worker
 from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.task_events import WorkerUpdate

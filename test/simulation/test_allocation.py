@@ -13,8 +13,9 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, Renew, TaskBook
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.book import TaskBook
+from swarm_consensus.protocols.tasks.operations import AddTask, Renew
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.task_events import TaskRequest
 from swarm_consensus.runtime.task_feature import TaskFeature

@@ -14,7 +14,7 @@ from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search
 from swarm_consensus.missions import Registry
 from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.allocation import Worker
+from swarm_consensus.protocols.allocation.values import Worker
 from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_events import ActivityKey

@@ -12,8 +12,9 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, ReportKind, TaskRecord, TaskStatus
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.task_events import (

@@ -14,7 +14,7 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
 from swarm_consensus.missions import Registry
-from swarm_consensus.protocols.allocation import Worker
+from swarm_consensus.protocols.allocation.values import Worker
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_events import ActivityKey

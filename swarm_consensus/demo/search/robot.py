@@ -25,8 +25,9 @@ from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
 from swarm_consensus.perception.object_map.pages import MapPage
 from swarm_consensus.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, AddTaskAtObject, ReportKind, TaskRecord
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, AddTaskAtObject, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate

@@ -5,29 +5,3 @@ The state depends only on the sequence of operations and on committed time. It i
 mission code (swarm_consensus/missions): workers submit the commands, and external events (timeouts,
 robot failures, finished children) are applied here identically on every robot.
 """
-
-from swarm_consensus.protocols.missions.operations import (
-    AnyOperation,
-    MissionResult,
-    MissionResultStatus,
-    Operation,
-)
-from swarm_consensus.protocols.missions.rows import (
-    Activity,
-    ActivityState,
-    MissionRow,
-    MissionsImage,
-)
-from swarm_consensus.protocols.missions.table import Missions
-
-__all__ = [
-    'Activity',
-    'ActivityState',
-    'AnyOperation',
-    'MissionResult',
-    'MissionResultStatus',
-    'MissionRow',
-    'Missions',
-    'MissionsImage',
-    'Operation',
-]

@@ -12,8 +12,9 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.protocols.allocation import Worker
-from swarm_consensus.protocols.tasks import ReportKind, TaskRecord, TaskStatus
+from swarm_consensus.protocols.allocation.values import Worker
+from swarm_consensus.protocols.tasks.operations import ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.task_events import (

@@ -11,8 +11,10 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import Method, Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, CancelTask, TaskStatus
+from swarm_consensus.protocols.allocation.config import Method
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, CancelTask
+from swarm_consensus.protocols.tasks.record import TaskStatus
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output

@@ -18,8 +18,8 @@ from swarm_consensus.protocols.event_log.records import (
     RecordAppend,
     StreamSettings,
 )
-from swarm_consensus.protocols.keyvalue import Put
-from swarm_consensus.protocols.raft import Role
+from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output

@@ -17,7 +17,7 @@ from swarm_consensus.event_log.files import Files
 from swarm_consensus.event_log.transfers import OutgoingBatch
 from swarm_consensus.protocols.event_log.messages import Letter
 from swarm_consensus.protocols.event_log.records import Appended, RecordAppend, StreamSettings
-from swarm_consensus.protocols.raft import Restored
+from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.robot import RobotRuntime

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from swarm_consensus.protocols.raft import Entry, Message, Persist
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry
+from swarm_consensus.protocols.raft.messages import Message
 from swarm_consensus.simulation.facts import Facts, InvariantBroken, RobotFacts
 
 

@@ -9,19 +9,19 @@ from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEvent
 from swarm_consensus.client.locks import Lock, Renewal
 from swarm_consensus.client.loops import AsyncioLoop, Job
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     ANY,
-    Event,
     Expected,
     Grant,
     KeepAlive,
-    KeyValueStore,
     Operation,
     Put,
     ResultStatus,
     Revoke,
     Transaction,
 )
+from swarm_consensus.protocols.keyvalue.store import KeyValueStore
+from swarm_consensus.protocols.keyvalue.watch import Event
 
 # How long a client that is cut off waits for an answer.
 TIMEOUT_S = 0.1

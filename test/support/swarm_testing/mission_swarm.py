@@ -9,7 +9,6 @@ from typing import Any
 from swarm_consensus.decision.types import Status
 from swarm_consensus.missions import Registry
 from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.protocols.missions import MissionRow
 from swarm_consensus.protocols.missions.events import Event, MissionStatus
 from swarm_consensus.protocols.missions.operations import (
     BeginMission,
@@ -17,6 +16,7 @@ from swarm_consensus.protocols.missions.operations import (
     EndKind,
     Signal,
 )
+from swarm_consensus.protocols.missions.rows import MissionRow
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.mission_events import (

@@ -12,8 +12,10 @@ import random
 import sys
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import Entry, EntryKind, HardState, Persist
-from swarm_consensus.storage import Recovered, SqliteStorage, Storage
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState
+from swarm_consensus.storage.port import Recovered, Storage
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 _NUMBER = 'number'
 _LOG_ENTRIES_MAX = 200

@@ -11,7 +11,8 @@ from swarm_consensus.memory.sketcher import Sketcher
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.nodes.memory_jobs import MemoryJob, carry_out
-from swarm_consensus.protocols.recall import Memory, Query, Question, Relation, parse_steps
+from swarm_consensus.protocols.recall.messages import Memory, Query, Relation
+from swarm_consensus.protocols.recall.steps import Question, parse_steps
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.recall_events import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.runtime.wire import MESSAGES

@@ -11,17 +11,17 @@ from pathlib import Path
 import random
 import sys
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import SqliteStorage
 from swarm_consensus.storage.port import Recovered
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 SNAPSHOT_BYTES_MAX = 400_000
 

@@ -12,7 +12,8 @@ from typing import TypeVar
 from swarm_consensus.decision.policy import Policy, quorum_of
 from swarm_consensus.decision.types import ANY_REVISION, Decision, Level
 from swarm_consensus.missions import Registry
-from swarm_consensus.protocols.keyvalue import Event, Operation
+from swarm_consensus.protocols.keyvalue.operations import Operation
+from swarm_consensus.protocols.keyvalue.watch import Event
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output, StatusReport
 from swarm_consensus.runtime.keyvalue_events import (

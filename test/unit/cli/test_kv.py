@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.cli import kv
-from swarm_consensus.protocols.keyvalue import Item
+from swarm_consensus.protocols.keyvalue.operations import Item
 
 
 def parsed(*words: str) -> argparse.Namespace:

@@ -18,11 +18,9 @@ from swarm_consensus.client.keyvalue_values import (
 from swarm_consensus.decision.types import Status
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.nodes import keyvalue_convert as convert
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     ANY,
     Delete,
-    Event,
-    EventKind,
     Expected,
     Grant,
     Item,
@@ -33,6 +31,7 @@ from swarm_consensus.protocols.keyvalue import (
     Revoke,
     key_after,
 )
+from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
 from swarm_consensus.runtime.keyvalue_events import KeyValueResponse, RangeResponse
 from swarm_consensus.srv import KeyValue, Range
 

@@ -14,7 +14,7 @@ from swarm_consensus.client import locks
 from swarm_consensus.client.errors import LockLostError
 from swarm_consensus.client.locks import Election, Lock
 from swarm_consensus.client.loops import AsyncioLoop
-from swarm_consensus.protocols.keyvalue import Delete
+from swarm_consensus.protocols.keyvalue.operations import Delete
 
 # Longer than a busy machine holds this process up: else a lock is lost.
 TTL_S = 2.0

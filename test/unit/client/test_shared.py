@@ -20,7 +20,7 @@ from swarm_consensus.msg import SharedEvent as EventMessage
 from swarm_consensus.msg import SharedItem as ItemMessage
 from swarm_consensus.msg import SharedValue
 from swarm_consensus.nodes import shared_convert
-from swarm_consensus.protocols.crdt import Action, SharedOperation
+from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
 from swarm_consensus.srv import SharedChange, SharedRead
 
 ITEMS = (

@@ -14,7 +14,7 @@ from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, T
 from swarm_consensus.client.loops import AsyncioLoop
 from swarm_consensus.client.task_worker import ReportAnswer, TaskWorker
 from swarm_consensus.msg import Task, TaskOrder, WorkerState
-from swarm_consensus.protocols.keyvalue import Item
+from swarm_consensus.protocols.keyvalue.operations import Item
 from swarm_consensus.srv import ReportTask
 
 DONE, FAILED, STOPPED = (

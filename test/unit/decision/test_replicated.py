@@ -20,8 +20,7 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     keyvalue_command,
 )
-from swarm_consensus.protocols.keyvalue import (
-    EventKind,
+from swarm_consensus.protocols.keyvalue.operations import (
     Expected,
     Grant,
     KeepAlive,
@@ -29,6 +28,7 @@ from swarm_consensus.protocols.keyvalue import (
     Result,
     ResultStatus,
 )
+from swarm_consensus.protocols.keyvalue.watch import EventKind
 
 
 def command(

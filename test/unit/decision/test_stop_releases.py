@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.decision import stop_releases
 from swarm_consensus.decision.stop_releases import ReleaseStops, StopReleases
-from swarm_consensus.protocols.stop import Stop
+from swarm_consensus.protocols.stop.messages import Stop
 
 
 def release(state: StopReleases, *stops: Stop) -> None:

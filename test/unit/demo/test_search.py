@@ -23,8 +23,9 @@ from swarm_consensus.demo.search.mission import (
 from swarm_consensus.demo.search.movers import Movers
 from swarm_consensus.demo.search.robot import INSPECT, PAGES, SearchRobot
 from swarm_consensus.perception.object_map.pages import MapPage, TrackReport
-from swarm_consensus.protocols.allocation import Task
-from swarm_consensus.protocols.tasks import ReportKind, TaskRecord, TaskStatus
+from swarm_consensus.protocols.allocation.values import Task
+from swarm_consensus.protocols.tasks.operations import ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.events import Input
 from swarm_consensus.runtime.object_events import ObjectPageNotification
 from swarm_consensus.runtime.task_events import TaskChanged, TaskEnded, TaskGo, TaskStop

@@ -29,7 +29,7 @@ from swarm_consensus.protocols.event_log.records import (
     StreamSettings,
 )
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
-from swarm_consensus.storage import SimulatedCrash
+from swarm_consensus.storage.memory import SimulatedCrash
 
 SECOND = 1_000_000_000
 NOTES = Channel('/notes', 'json')

@@ -10,7 +10,7 @@ import pytest
 from swarm_consensus.memory.embedding import Embedder, model_folder
 from swarm_consensus.memory.errors import LanguageModelError
 from swarm_consensus.memory.store import ClaimedScore, MemoryStore
-from swarm_consensus.protocols.recall import Memory, Query
+from swarm_consensus.protocols.recall.messages import Memory, Query
 
 MODEL = 'Xenova/all-MiniLM-L6-v2'
 TEXTS = (

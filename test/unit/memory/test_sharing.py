@@ -9,7 +9,7 @@ import pytest
 
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import Memory, Query
+from swarm_consensus.protocols.recall.messages import Memory, Query
 
 
 @pytest.mark.parametrize('rule', ['door_code', 'Door_Code'])

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from swarm_consensus.memory.sightings import ObjectSighting, ObjectSightings, relations_of
-from swarm_consensus.protocols.recall import Relation
+from swarm_consensus.protocols.recall.messages import Relation
 
 SECOND = 10**9
 # The clock of the sensors is that of a simulation.

@@ -12,8 +12,13 @@ from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.sketcher import QUIET_NS, REBUILD_NS, SECOND, Sketcher
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import Query, Sketch
-from swarm_consensus.protocols.recall.messages import SketchAck, SketchNotification, SketchRenewal
+from swarm_consensus.protocols.recall.messages import (
+    Query,
+    Sketch,
+    SketchAck,
+    SketchNotification,
+    SketchRenewal,
+)
 from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.sketch_exchange import LIFETIME, RENEWAL, SketchExchange
 from swarm_consensus.protocols.recall.words import UNICODE

@@ -15,7 +15,7 @@ from swarm_consensus.memory.errors import MemoryStoreError
 from swarm_consensus.memory.sharing import KindRules
 from swarm_consensus.memory.store import MemoryStore
 from swarm_consensus.memory.worker import FILE, MemorySettings, MemoryWorker
-from swarm_consensus.protocols.recall import Memory, Query, Relation
+from swarm_consensus.protocols.recall.messages import Memory, Query, Relation
 from swarm_consensus.storage.turns import Turns
 
 SECOND = 10**9

@@ -19,8 +19,8 @@ from swarm_testing.remembering_team import Team, memory, texts
 from swarm_consensus.memory.sketcher import Sketcher
 from swarm_consensus.memory.stems import word_stems
 from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.protocols.recall import ClaimedScore, Query
-from swarm_consensus.protocols.recall.messages import SCORE
+from swarm_consensus.protocols.recall.effects import ClaimedScore
+from swarm_consensus.protocols.recall.messages import SCORE, Query
 from swarm_consensus.protocols.recall.sketch import may_know
 from swarm_consensus.protocols.recall.words import LEGACY, UNICODE, Analyzer, UnicodeAnalyzer
 

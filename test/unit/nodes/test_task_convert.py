@@ -10,8 +10,9 @@ import pytest
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.nodes import task_convert
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, ReportKind, TaskRecord, TaskStatus
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.task_events import TaskEnded, TaskRenewal, TaskStop
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import ReportTask

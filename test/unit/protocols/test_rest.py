@@ -8,7 +8,8 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.stop import GateOrder, Motion, VelocityGate
+from swarm_consensus.protocols.stop.gate import GateOrder, VelocityGate
+from swarm_consensus.protocols.stop.messages import Motion
 from swarm_consensus.protocols.stop.rest import OdometryPose
 
 STAMPS: dict[str, Callable[[int], int]] = {

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.protocols.stop import GateOrder, Motion, VelocityGate
+from swarm_consensus.protocols.stop.gate import GateOrder, VelocityGate
+from swarm_consensus.protocols.stop.messages import Motion
 
 FREE, HELD = GateOrder(False, 1, 1), GateOrder(True, 1, 2)
 

@@ -22,13 +22,14 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.decision.types import Level
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.crdt import Action, SharedOperation
-from swarm_consensus.protocols.keyvalue import Put
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
+from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
-from swarm_consensus.protocols.raft import Persist, Restored
-from swarm_consensus.protocols.tasks import AddTask
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.tasks.operations import AddTask
 from swarm_consensus.recording.journal import (
     JournalDamaged,
     JournalError,
@@ -48,8 +49,8 @@ from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.runtime.task_events import TaskRequest, WorkerUpdate
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.storage import Opened
 from swarm_consensus.storage.memory import DurabilityPoint
+from swarm_consensus.storage.recovery import Opened
 from swarm_consensus.transport.dealing import deal
 from swarm_consensus.transport.keys import Keys
 

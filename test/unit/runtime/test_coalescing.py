@@ -4,36 +4,47 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.protocols import raft
 from swarm_consensus.protocols.agreement import messages as agreement
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
+from swarm_consensus.protocols.raft.messages import (
+    AppendEntries,
+    AppendReply,
+    Heartbeat,
+    HeartbeatReply,
+    ProposalForward,
+    ReadReply,
+    ReadRequest,
+    VoteReply,
+    VoteRequest,
+)
 from swarm_consensus.runtime.coalescing import coalescing_key
 from swarm_consensus.runtime.peer_tracker import Presence
 
 ONE, ALL = ('r2',), ()
-ENTRY = raft.Entry(8, 5, raft.EntryKind.COMMAND, b'x')
+ENTRY = Entry(8, 5, EntryKind.COMMAND, b'x')
 
 # Two messages of which the second makes the first useless where both are for the same robots.
 SUPERSEDING = [
-    (raft.Heartbeat(5, 'r1', 6, 3), raft.Heartbeat(5, 'r1', 7, 4)),
-    (raft.HeartbeatReply(5, 'r1', 3, 6), raft.HeartbeatReply(6, 'r1', 1, 6)),
-    (raft.AppendReply(5, 'r1', False, 6), raft.AppendReply(5, 'r1', False, 9)),
-    (raft.AppendEntries(5, 'r1', 7, 4, (), 6), raft.AppendEntries(5, 'r1', 7, 4, (ENTRY,), 7)),
-    (raft.ReadRequest('r1', 1), raft.ReadRequest('r1', 2)),
-    (raft.ReadReply('r1', 1, 6), raft.ReadReply('r1', 2, 7)),
-    (raft.VoteRequest(5, 'r1', 7, 4, True), raft.VoteRequest(6, 'r1', 7, 4, True)),
+    (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 4)),
+    (HeartbeatReply(5, 'r1', 3, 6), HeartbeatReply(6, 'r1', 1, 6)),
+    (AppendReply(5, 'r1', False, 6), AppendReply(5, 'r1', False, 9)),
+    (AppendEntries(5, 'r1', 7, 4, (), 6), AppendEntries(5, 'r1', 7, 4, (ENTRY,), 7)),
+    (ReadRequest('r1', 1), ReadRequest('r1', 2)),
+    (ReadReply('r1', 1, 6), ReadReply('r1', 2, 7)),
+    (VoteRequest(5, 'r1', 7, 4, True), VoteRequest(6, 'r1', 7, 4, True)),
     (Presence(False, 1), Presence(False, 2)),
     (agreement.Statement('a', 1, True), agreement.Statement('a', 1, True, ((0, b'h'),))),
     (agreement.OutcomeWanted('a', 1), agreement.OutcomeWanted('a', 2)),
 ]
 # Two that both have to be said.
 BOTH = [
-    (raft.Heartbeat(5, 'r1', 6, 3), raft.Heartbeat(5, 'r1', 7, 0)),
-    (raft.AppendReply(5, 'r1', True, 6), raft.AppendReply(5, 'r1', True, 9)),
-    (raft.AppendReply(5, 'r1', False, 6), raft.AppendReply(5, 'r1', True, 9)),
-    (raft.AppendEntries(5, 'r1', 7, 4, (), 6), raft.AppendEntries(5, 'r1', 8, 5, (), 6)),
-    (raft.VoteRequest(5, 'r1', 7, 4, True), raft.VoteRequest(5, 'r1', 7, 4, False)),
-    (raft.VoteReply(5, 'r1', True, True), raft.VoteReply(6, 'r1', True, True)),
-    (raft.ProposalForward('r1', ('a',), (b'',)), raft.ProposalForward('r1', ('b',), (b'',))),
+    (Heartbeat(5, 'r1', 6, 3), Heartbeat(5, 'r1', 7, 0)),
+    (AppendReply(5, 'r1', True, 6), AppendReply(5, 'r1', True, 9)),
+    (AppendReply(5, 'r1', False, 6), AppendReply(5, 'r1', True, 9)),
+    (AppendEntries(5, 'r1', 7, 4, (), 6), AppendEntries(5, 'r1', 8, 5, (), 6)),
+    (VoteRequest(5, 'r1', 7, 4, True), VoteRequest(5, 'r1', 7, 4, False)),
+    (VoteReply(5, 'r1', True, True), VoteReply(6, 'r1', True, True)),
+    (ProposalForward('r1', ('a',), (b'',)), ProposalForward('r1', ('b',), (b'',))),
     (agreement.Statement('a', 1, True), agreement.Statement('a', 2, True)),
     (agreement.Piece('a', 1, 0, 9, (), 0, b''), agreement.Piece('a', 1, 0, 9, (), 1, b'')),
 ]

@@ -17,8 +17,8 @@ from swarm_testing.virtual_swarm import Swarm, names
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.keyvalue import Put
-from swarm_consensus.protocols.raft import Persist
+from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.disk_wait import AttendedStorage
 from swarm_consensus.runtime.driver import Driver, MonotonicClock

@@ -9,7 +9,7 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue import Put
+from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Outdated
 from swarm_consensus.runtime.formats import (

@@ -6,7 +6,7 @@ import math
 
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.protocols.stop import VelocityGate
+from swarm_consensus.protocols.stop.gate import VelocityGate
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.stop_events import (
     ButtonUpdate,

@@ -12,8 +12,8 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.keyvalue import Put
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import (
     BeginMission,
@@ -21,7 +21,7 @@ from swarm_consensus.protocols.missions.operations import (
     ForgetMission,
     Signal,
 )
-from swarm_consensus.protocols.tasks import AddTask, CancelTask, Operation
+from swarm_consensus.protocols.tasks.operations import AddTask, CancelTask, Operation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
 from swarm_consensus.runtime.keyvalue_events import (

@@ -12,9 +12,9 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus.decision import ledger as ledger_module
 from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
 from swarm_consensus.decision.types import Status, keyvalue_command
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue import watch as watch_module
+from swarm_consensus.protocols.keyvalue.operations import (
     Delete,
-    EventKind,
     Expected,
     Grant,
     KeepAlive,
@@ -22,12 +22,12 @@ from swarm_consensus.protocols.keyvalue import (
     Result,
     ResultStatus,
     Transaction,
-    WatchEnd,
-    WatchEnded,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue import watch as watch_module
-from swarm_consensus.protocols.raft import Raft, RaftConfig, Restored
+from swarm_consensus.protocols.keyvalue.watch import EventKind, WatchEnd, WatchEnded
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.feature_table import COMMANDS

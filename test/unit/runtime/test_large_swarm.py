@@ -10,8 +10,8 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.decision.types import Level, Status
-from swarm_consensus.protocols.keyvalue import Put
-from swarm_consensus.protocols.stop import Motion
+from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.protocols.stop.messages import Motion
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.overlay import ring_neighbours
 from swarm_consensus.runtime.stop_events import StopNotification, StopRequest, StopResponse

@@ -10,9 +10,9 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.keyvalue import Put
-from swarm_consensus.protocols.tasks import AddTask
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.protocols.tasks.operations import AddTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
 from swarm_consensus.runtime.membership_events import VoterChangeResponse

@@ -12,9 +12,9 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
 from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.allocation import Task, Worker
+from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
-from swarm_consensus.protocols.tasks import AddTask, ReportKind
+from swarm_consensus.protocols.tasks.operations import AddTask, ReportKind
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
 from swarm_consensus.runtime.stop_events import ReleaseRequest, StopRequest

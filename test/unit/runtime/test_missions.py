@@ -15,7 +15,7 @@ from swarm_consensus.missions import (
     Registry,
     Retry,
 )
-from swarm_consensus.protocols.keyvalue import Put
+from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import (
     ActivityLost,
     ActivityStarted,

@@ -8,7 +8,8 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.raft import Entry, EntryKind, HardState, Promise, Restored, is_kept
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored
+from swarm_consensus.protocols.raft.promises import Promise, is_kept
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
 

@@ -13,8 +13,15 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
 from swarm_consensus.memory.sharing import KindRules
-from swarm_consensus.protocols.recall import Found, Query, Question, RecallQuestion
-from swarm_consensus.protocols.recall.messages import MESSAGE_TYPES, SCORE, SketchNotification
+from swarm_consensus.protocols.recall.messages import (
+    MESSAGE_TYPES,
+    SCORE,
+    Found,
+    Query,
+    RecallQuestion,
+    SketchNotification,
+)
+from swarm_consensus.protocols.recall.steps import Question
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.recall_events import (
     MemoryFetched,

@@ -10,7 +10,8 @@ import pytest
 from swarm_testing.remembering_team import Team, memory, texts
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.recall import Query, parse_steps
+from swarm_consensus.protocols.recall.messages import Query
+from swarm_consensus.protocols.recall.steps import parse_steps
 from swarm_consensus.runtime.config import SECOND
 
 ALL, LATEST = Query(), Query(latest=True)

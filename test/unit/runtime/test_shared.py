@@ -8,7 +8,8 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.crdt import Action, SharedItem, SharedKind, SharedOperation
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.operations import Action, SharedItem, SharedOperation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice, StatusReport
 from swarm_consensus.runtime.shared_events import (

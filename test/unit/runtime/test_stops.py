@@ -10,7 +10,8 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.stop import Motion, Stop, VelocityGate
+from swarm_consensus.protocols.stop.gate import VelocityGate
+from swarm_consensus.protocols.stop.messages import Motion, Stop
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.stop_events import (
     GateUpdate,

@@ -8,8 +8,8 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.task_data import data_key
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import Task
-from swarm_consensus.protocols.tasks import AddTask, AddTaskWithData, CancelTask
+from swarm_consensus.protocols.allocation.values import Task
+from swarm_consensus.protocols.tasks.operations import AddTask, AddTaskWithData, CancelTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.runtime.task_events import TaskRequest, TaskResponse

@@ -8,8 +8,9 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.task_data import object_key
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import Task, Worker
-from swarm_consensus.protocols.tasks import AddTask, AddTaskAtObject, ReportKind, TaskRecord
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, AddTaskAtObject, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskRecord
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.task_events import TaskEnded, TaskRenewal, TaskResponse, WorkerUpdate
 from swarm_consensus.runtime.task_object_events import (

@@ -9,15 +9,15 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation import (
-    Method,
+from swarm_consensus.protocols.allocation.config import Method
+from swarm_consensus.protocols.allocation.scoring import (
     RuleScoring,
     ScoringSetting,
-    Task,
     UserPathScoring,
-    Worker,
 )
-from swarm_consensus.protocols.tasks import AddTask, CancelTask, ReportKind, TaskStatus
+from swarm_consensus.protocols.allocation.values import Task, Worker
+from swarm_consensus.protocols.tasks.operations import AddTask, CancelTask, ReportKind
+from swarm_consensus.protocols.tasks.record import TaskStatus
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice, StatusReport
 from swarm_consensus.runtime.task_events import (

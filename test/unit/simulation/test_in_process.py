@@ -11,10 +11,10 @@ from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.missions import Delivery, Mission, Registry
 from swarm_consensus.nodes.mission_activities import OutcomeUnknown
 from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
-from swarm_consensus.protocols.allocation import Task, Worker
+from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import BeginMission
-from swarm_consensus.protocols.tasks import AddTask
+from swarm_consensus.protocols.tasks.operations import AddTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.mission_events import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.protocols.raft import Heartbeat
+from swarm_consensus.protocols.raft.messages import Heartbeat
 from swarm_consensus.runtime.peer_tracker import Presence
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation import shared_reading

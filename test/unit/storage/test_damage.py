@@ -15,24 +15,24 @@ import sys
 import pytest
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import (
-    Recovered,
-    SqliteStorage,
+from swarm_consensus.storage.database import DATABASE_FILE
+from swarm_consensus.storage.errors import (
     StorageDamaged,
     StorageError,
     StorageForeign,
     StorageVersionError,
 )
-from swarm_consensus.storage.database import DATABASE_FILE
+from swarm_consensus.storage.port import Recovered
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 WAL_FILE = f'{DATABASE_FILE}-wal'
 WRITES = 60

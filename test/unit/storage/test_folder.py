@@ -10,15 +10,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarm_consensus.storage import (
-    SqliteStorage,
-    StorageError,
-    StorageForeign,
-    StorageLocked,
-    default_folder,
-    robot_folder,
-)
-from swarm_consensus.storage.folder import holder_of, make_folder
+from swarm_consensus.storage.errors import StorageError, StorageForeign, StorageLocked
+from swarm_consensus.storage.folder import default_folder, holder_of, make_folder, robot_folder
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 
 def test_the_default_is_the_state_directory_of_the_user() -> None:

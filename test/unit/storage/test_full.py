@@ -11,17 +11,19 @@ import subprocess
 import pytest
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import SqlitePlace, SqliteStorage, StorageFull, open_recovering
 from swarm_consensus.storage.database import DATABASE_FILE
+from swarm_consensus.storage.errors import StorageFull
+from swarm_consensus.storage.recovery import SqlitePlace, open_recovering
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 DISK_BYTES = 12 << 20
 

@@ -12,8 +12,9 @@ import time
 from swarm_testing import record_writer, snapshot_writer
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.protocols.raft import Entry, EntryKind
-from swarm_consensus.storage import MemoryStorage, SqliteStorage
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
+from swarm_consensus.storage.memory import MemoryStorage
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 ROUNDS = 20
 

@@ -5,23 +5,21 @@ from __future__ import annotations
 import pytest
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import (
+from swarm_consensus.storage.errors import StorageDamaged, StorageError, StorageFull
+from swarm_consensus.storage.memory import (
     DurabilityPoint,
     MemoryDisk,
     MemoryStorage,
     SimulatedCrash,
-    StorageDamaged,
-    StorageError,
-    StorageFull,
 )
 
 

@@ -8,20 +8,18 @@ from pathlib import Path
 import pytest
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import Entry, EntryKind, HardState, Persist, Restored
-from swarm_consensus.storage import (
-    DurabilityPoint,
-    MemoryDisk,
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored
+from swarm_consensus.storage.database import DATABASE_FILE
+from swarm_consensus.storage.errors import StorageDamaged, StorageFull
+from swarm_consensus.storage.memory import DurabilityPoint, MemoryDisk, SimulatedCrash
+from swarm_consensus.storage.recovery import (
     OnDamage,
     Opened,
-    SimulatedCrash,
     SqlitePlace,
-    StorageDamaged,
-    StorageFull,
     StorageLocation,
     open_recovering,
 )
-from swarm_consensus.storage.database import DATABASE_FILE
 
 
 def start(place: StorageLocation, now_ms: int = 0) -> Opened:

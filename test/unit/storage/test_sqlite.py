@@ -8,17 +8,18 @@ import sqlite3
 import threading
 
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import Recovered, SqliteStorage
 from swarm_consensus.storage.database import DATABASE_FILE
+from swarm_consensus.storage.port import Recovered
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 
 def open_at(folder: Path) -> SqliteStorage:

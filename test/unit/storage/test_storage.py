@@ -11,24 +11,20 @@ from hypothesis import strategies as st
 import pytest
 
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
-    InvariantError,
     Membership,
-    Persist,
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.storage import (
-    MemoryDisk,
-    MemoryStorage,
-    Recovered,
-    SqliteStorage,
-    Storage,
-    StorageError,
-)
+from swarm_consensus.protocols.raft.errors import InvariantError
+from swarm_consensus.storage.errors import StorageError
+from swarm_consensus.storage.memory import MemoryDisk, MemoryStorage
+from swarm_consensus.storage.port import Recovered, Storage
+from swarm_consensus.storage.sqlite import SqliteStorage
 
 Open = Callable[[], Storage]
 

@@ -11,7 +11,8 @@ from swarm_consensus.protocols.agreement.coin import coin_name
 from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.protocols.missions.events import COMMANDS, FACTS
 from swarm_consensus.protocols.missions.operations import OPERATIONS
-from swarm_consensus.protocols.raft import AppendEntries, Entry, EntryKind
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
+from swarm_consensus.protocols.raft.messages import AppendEntries
 from swarm_consensus.runtime.evidence_exchange import BODIES, Evidence
 from swarm_consensus.runtime.wire import COMMAND_KINDS, MESSAGE_KINDS, MESSAGES
 from swarm_consensus.transport import curve

@@ -6,7 +6,7 @@ from swarm_consensus.composition.works import ARGUMENTS, works_from
 from swarm_consensus.nodes.executor import make_context
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.participant import destroy_last_node
-from swarm_consensus.protocols.task_execution import CallEnd
+from swarm_consensus.protocols.task_execution.execution import CallEnd
 from swarm_consensus.workers.work_clients import WorkClients
 
 

@@ -6,14 +6,10 @@ from collections import deque
 import itertools
 from random import Random
 
-from swarm_consensus.protocols.allocation import (
-    Bidder,
-    BidderConfig,
-    RuleScoring,
-    ScoringSetting,
-    Task,
-    Worker,
-)
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig
+from swarm_consensus.protocols.allocation.scoring import RuleScoring, ScoringSetting
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 DISCOUNTED = RuleScoring(ScoringSetting())
 LENGTH = RuleScoring(ScoringSetting(rule='path_length', cost_per_m=0.002))

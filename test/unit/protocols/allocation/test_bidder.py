@@ -7,21 +7,19 @@ from random import Random
 from allocation_net import DISCOUNTED
 import pytest
 
-from swarm_consensus.protocols.allocation import (
-    AllocationError,
-    AllocationSend,
-    Bidder,
-    BidderConfig,
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig, Method
+from swarm_consensus.protocols.allocation.effects import AllocationSend
+from swarm_consensus.protocols.allocation.errors import AllocationError
+from swarm_consensus.protocols.allocation.messages import (
     Bids,
     BidsHash,
     BidsKnown,
     BidStatement,
     BidTerms,
-    Method,
-    Task,
-    Worker,
 )
 from swarm_consensus.protocols.allocation.terms import TermsBook
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 
 def bidder(tasks=(), **settings) -> Bidder:

@@ -17,7 +17,10 @@ from allocation_net import (
 )
 import pytest
 
-from swarm_consensus.protocols.allocation import Bidder, BidderConfig, OpenTasks, sequential_greedy
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.greedy import sequential_greedy
 
 # Of a message a tick the longest chain of losses that this many ticks do not outlast is far rarer
 # than once in all the seeds.

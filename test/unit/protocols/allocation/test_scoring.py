@@ -8,19 +8,17 @@ from random import Random
 from allocation_net import random_tasks, random_workers
 import pytest
 
-from swarm_consensus.protocols.allocation import (
-    Bidder,
-    BidderConfig,
-    Method,
-    OpenTasks,
+from swarm_consensus.protocols.allocation.bidder import Bidder
+from swarm_consensus.protocols.allocation.config import BidderConfig, Method
+from swarm_consensus.protocols.allocation.errors import ScoringError
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.scoring import (
     PlannedRoute,
     RuleScoring,
-    ScoringError,
     ScoringSetting,
-    Task,
     UserPathScoring,
-    Worker,
 )
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 DISCOUNT, COST = 0.995, 0.001
 

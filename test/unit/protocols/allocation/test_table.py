@@ -13,7 +13,10 @@ from random import Random
 
 from paper_table import Action, Belief, action, row_of
 
-from swarm_consensus.protocols.allocation import BidStatement, Board, OpenTasks, Task
+from swarm_consensus.protocols.allocation.board import Board
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.messages import BidStatement
+from swarm_consensus.protocols.allocation.values import Task
 
 ROBOTS = ('a', 'b', 'c', 'd', 'e')
 TASK = Task('t', 0, 0)

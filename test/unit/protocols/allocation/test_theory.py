@@ -23,12 +23,9 @@ import pytest
 from scipy.optimize import Bounds, LinearConstraint, milp
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.allocation import (
-    OpenTasks,
-    PlannedRoute,
-    best_assignment,
-    sequential_greedy,
-)
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.greedy import best_assignment, sequential_greedy
+from swarm_consensus.protocols.allocation.scoring import PlannedRoute
 
 
 def instance(seed: int):

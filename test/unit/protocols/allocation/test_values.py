@@ -6,15 +6,12 @@ import math
 
 import pytest
 
-from swarm_consensus.protocols.allocation import (
-    AllocationError,
-    BidderConfig,
-    BidStatement,
-    OpenTasks,
-    ScoringSetting,
-    Task,
-    Worker,
-)
+from swarm_consensus.protocols.allocation.config import BidderConfig
+from swarm_consensus.protocols.allocation.errors import AllocationError
+from swarm_consensus.protocols.allocation.field import OpenTasks
+from swarm_consensus.protocols.allocation.messages import BidStatement
+from swarm_consensus.protocols.allocation.scoring import ScoringSetting
+from swarm_consensus.protocols.allocation.values import Task, Worker
 
 
 @pytest.mark.parametrize(

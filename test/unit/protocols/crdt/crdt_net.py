@@ -9,19 +9,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from random import Random
 
-from swarm_consensus.protocols.crdt import (
-    MESSAGE_TYPES,
-    Image,
-    Message,
-    Replica,
-    ReplicaConfig,
-    ReplicaEffects,
-    ReplicaMetadata,
-    Settlement,
-    StateDigest,
-    Write,
-)
+from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.context import Dot
+from swarm_consensus.protocols.crdt.effects import Image, ReplicaEffects, ReplicaMetadata
+from swarm_consensus.protocols.crdt.kinds import Write
+from swarm_consensus.protocols.crdt.messages import MESSAGE_TYPES, Message, StateDigest
+from swarm_consensus.protocols.crdt.replica import Replica
+from swarm_consensus.protocols.crdt.settlement import Settlement
 from swarm_consensus.transport.codec import Codec
 
 CODEC: Codec[Message] = Codec(dict(enumerate(MESSAGE_TYPES, start=96)))

@@ -5,8 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from random import Random
 
-from swarm_consensus.protocols.crdt import Delta, Replica, ReplicaConfig, ReplicaState, SharedKind
-from swarm_consensus.protocols.crdt.state import whole
+from swarm_consensus.protocols.crdt.config import ReplicaConfig
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.messages import Delta
+from swarm_consensus.protocols.crdt.replica import Replica
+from swarm_consensus.protocols.crdt.state import ReplicaState, whole
 
 KEYS = ('a', 'a/b', 'a/c', 'd')
 ITEMS = (b'x', b'y', b'')

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from crdt_ops import Op
 
-from swarm_consensus.protocols.crdt import SharedKind
+from swarm_consensus.protocols.crdt.kinds import SharedKind
 
 WRITES = {
     'put': SharedKind.REGISTER,

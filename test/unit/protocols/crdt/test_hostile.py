@@ -9,17 +9,6 @@ from crdt_net import CODEC, Net
 from crdt_ops import deltas, random_op, replica
 import pytest
 
-from swarm_consensus.protocols.crdt import (
-    Delta,
-    Dots,
-    Message,
-    Pull,
-    Pulled,
-    Replica,
-    SharedKind,
-    StateDigest,
-    WriteRefusedError,
-)
 from swarm_consensus.protocols.crdt.clock import COUNTER_BITS, HybridClock, milliseconds
 from swarm_consensus.protocols.crdt.context import SEQUENCE_MAX, Context, context_of
 from swarm_consensus.protocols.crdt.ids import (
@@ -31,8 +20,18 @@ from swarm_consensus.protocols.crdt.ids import (
     replica_id,
     robot_of,
 )
-from swarm_consensus.protocols.crdt.kinds import COUNT_MAX, pack_sums, winner
-from swarm_consensus.protocols.crdt.messages import BUCKETS
+from swarm_consensus.protocols.crdt.kinds import COUNT_MAX, SharedKind, pack_sums, winner
+from swarm_consensus.protocols.crdt.local_writes import WriteRefusedError
+from swarm_consensus.protocols.crdt.messages import (
+    BUCKETS,
+    Delta,
+    Dots,
+    Message,
+    Pull,
+    Pulled,
+    StateDigest,
+)
+from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.transport.errors import EncodeError, MalformedError
 
 ID = replica_id('r9', 0, 1, 9)

@@ -10,8 +10,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Delta, Replica, ReplicaState
-from swarm_consensus.protocols.crdt.state import whole
+from swarm_consensus.protocols.crdt.messages import Delta
+from swarm_consensus.protocols.crdt.replica import Replica
+from swarm_consensus.protocols.crdt.state import ReplicaState, whole
 
 ROBOTS = ('r1', 'r2', 'r3')
 

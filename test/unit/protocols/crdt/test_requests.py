@@ -7,8 +7,9 @@ from random import Random
 from crdt_net import Net
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Replica, items_at
 from swarm_consensus.protocols.crdt.kinds import REQUEST
+from swarm_consensus.protocols.crdt.operations import items_at
+from swarm_consensus.protocols.crdt.replica import Replica
 
 KEY = 'parcels'
 

@@ -9,12 +9,12 @@ from crdt_net import Net
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Replica, Settlement, SharedKind
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.context import Context
 from swarm_consensus.protocols.crdt.ids import replica_id, robot_of
-from swarm_consensus.protocols.crdt.kinds import count_of
-from swarm_consensus.protocols.crdt.settlement import RETIRED_MAX, settle
+from swarm_consensus.protocols.crdt.kinds import SharedKind, count_of
+from swarm_consensus.protocols.crdt.replica import Replica
+from swarm_consensus.protocols.crdt.settlement import RETIRED_MAX, Settlement, settle
 
 ROBOTS = 2_000
 AT_ONCE = 100

@@ -8,7 +8,8 @@ from crdt_net import Net
 from crdt_ops import deltas, joined, random_op, read, replica
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.crdt import Replica, SharedKind
+from swarm_consensus.protocols.crdt.kinds import SharedKind
+from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.protocols.crdt.state import whole
 
 

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue.operations import (
     ANY,
     Delete,
-    Event,
-    EventKind,
     Expected,
     Grant,
     Item,
@@ -19,6 +17,7 @@ from swarm_consensus.protocols.keyvalue import (
     ResultStatus,
     Revoke,
 )
+from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
 
 KEYS = ('a', 'a/1', 'a/2', 'b', 'b\0', 'é', '\U0001f916')
 

@@ -10,18 +10,17 @@ import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue import (
+from swarm_consensus.protocols.keyvalue import leases as leases_module
+from swarm_consensus.protocols.keyvalue import store as store_module
+from swarm_consensus.protocols.keyvalue.operations import (
     ELAPSED_MS_MAX,
     KEY_CHARACTERS_MAX,
     TTL_MS_MAX,
     Check,
     Delete,
-    Event,
-    EventKind,
     Expected,
     Grant,
     KeepAlive,
-    KeyValueStore,
     Operation,
     Put,
     Result,
@@ -30,8 +29,8 @@ from swarm_consensus.protocols.keyvalue import (
     key_after,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue import leases as leases_module
-from swarm_consensus.protocols.keyvalue import store as store_module
+from swarm_consensus.protocols.keyvalue.store import KeyValueStore
+from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
 
 
 class Log:

@@ -10,16 +10,8 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import MissionCommand, TimeCommand, keyvalue_command
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue import Grant, KeepAlive, Revoke
-from swarm_consensus.protocols.missions import (
-    ActivityState,
-    MissionResult,
-    MissionResultStatus,
-    MissionRow,
-    Missions,
-    Operation,
-    bounds,
-)
+from swarm_consensus.protocols.keyvalue.operations import Grant, KeepAlive, Revoke
+from swarm_consensus.protocols.missions import bounds
 from swarm_consensus.protocols.missions.activity_policy import Delivery, Retry
 from swarm_consensus.protocols.missions.events import (
     ActivityCancelled,
@@ -59,9 +51,14 @@ from swarm_consensus.protocols.missions.operations import (
     EndKind,
     ForgetMission,
     Halt,
+    MissionResult,
+    MissionResultStatus,
+    Operation,
     Signal,
     StartActivity,
 )
+from swarm_consensus.protocols.missions.rows import ActivityState, MissionRow
+from swarm_consensus.protocols.missions.table import Missions
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.runtime.snapshots import encode_state, restore_state
 

@@ -18,24 +18,20 @@ import struct
 
 from raft_invariants import Invariants
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import (
     ChangeResult,
     Effects,
-    Entry,
-    EntryKind,
-    HardState,
-    Message,
     Persist,
     ProposalOutcome,
     ProposalResult,
-    Raft,
-    RaftConfig,
     ReadResult,
-    Restored,
-    Role,
-    Snapshot,
     TransferResult,
 )
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored, Snapshot
+from swarm_consensus.protocols.raft.messages import Message
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 
 def state_of(applied: Sequence[Entry]) -> bytes:

@@ -9,25 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
+from swarm_consensus.protocols.raft.changes import decode_membership
+from swarm_consensus.protocols.raft.effects import (
     ChangeEnd,
     ChangeResult,
-    Entry,
-    EntryKind,
-    Membership,
-    Message,
     Persist,
     ProposalOutcome,
     ProposalResult,
-    Raft,
     ReadResult,
     Refusal,
-    Role,
-    SnapshotMark,
     TransferResult,
 )
-from swarm_consensus.protocols.raft.changes import decode_membership
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership, SnapshotMark
+from swarm_consensus.protocols.raft.messages import AppendEntries, Message
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 
 class Invariants:

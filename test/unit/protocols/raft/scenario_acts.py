@@ -16,16 +16,10 @@ from scenario_stage import Stage, verb
 from scenario_swarm import DELIVERIES_MAX, Filter, Flight, Robot, Store
 from scenario_text import Args
 
-from swarm_consensus.protocols.raft import (
-    ConfigError,
-    Entry,
-    EntryKind,
-    HardState,
-    RaftConfig,
-    Role,
-    Snapshot,
-    SnapshotMark,
-)
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Snapshot, SnapshotMark
+from swarm_consensus.protocols.raft.errors import ConfigError
+from swarm_consensus.protocols.raft.status import Role
 
 SETTINGS = frozenset(field.name for field in fields(RaftConfig)) - {
     'robot',

@@ -6,23 +6,20 @@ import dataclasses
 from hashlib import blake2b
 import typing
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import ChangeEnd, Refusal
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership
+from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
-    ChangeEnd,
     ChangeReply,
     ChangeRequest,
-    Entry,
-    EntryKind,
     Heartbeat,
     HeartbeatReply,
-    Membership,
     Message,
     ProposalForward,
     ProposalReply,
     ReadReply,
     ReadRequest,
-    Refusal,
     SnapshotChunk,
     SnapshotReply,
     TimeoutNow,

@@ -9,7 +9,8 @@ from scenario_stage import Handler, Stage, tell, verb
 from scenario_swarm import Flight, Robot
 from scenario_text import Args
 
-from swarm_consensus.protocols.raft import Raft, Role
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 ROLES = tuple(role.name.lower().replace('_', '-') for role in Role)
 

@@ -9,7 +9,8 @@ from scenario_messages import KINDS, describe
 from scenario_swarm import Filter, Flight, Swarm
 from scenario_text import Args, ScenarioFailure, Step
 
-from swarm_consensus.protocols.raft import InvariantError, Message
+from swarm_consensus.protocols.raft.errors import InvariantError
+from swarm_consensus.protocols.raft.messages import Message
 
 Handler = Callable[['Stage', Args], None]
 

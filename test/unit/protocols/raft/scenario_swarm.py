@@ -15,21 +15,12 @@ from random import Random
 
 from scenario_messages import is_kind
 
-from swarm_consensus.protocols.raft import (
-    Effects,
-    Entry,
-    EntryKind,
-    HardState,
-    Message,
-    Persist,
-    Raft,
-    RaftConfig,
-    Restored,
-    Role,
-    Send,
-    Snapshot,
-    VoteRequest,
-)
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import Effects, Persist, Send
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored, Snapshot
+from swarm_consensus.protocols.raft.messages import Message, VoteRequest
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 DELIVERIES_MAX = 20_000
 

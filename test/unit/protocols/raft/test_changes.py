@@ -8,7 +8,6 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.raft import Membership
 from swarm_consensus.protocols.raft.changes import (
     NAME_BYTES_MAX,
     begin,
@@ -20,6 +19,7 @@ from swarm_consensus.protocols.raft.changes import (
     robot_of,
     same,
 )
+from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.quorum import has_quorum
 
 ROBOTS = 'abcdef'

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.raft import Membership, Snapshot, SnapshotChunk, SnapshotMark
 from swarm_consensus.protocols.raft.chunks import (
     PATIENCE_MAX,
     IncomingSnapshot,
@@ -12,6 +11,8 @@ from swarm_consensus.protocols.raft.chunks import (
     SnapshotSource,
     digest_of,
 )
+from swarm_consensus.protocols.raft.entry import Membership, Snapshot, SnapshotMark
+from swarm_consensus.protocols.raft.messages import SnapshotChunk
 
 MARK = SnapshotMark(7, 3, Membership(('a', 'b', 'c')))
 

@@ -7,18 +7,11 @@ from random import Random
 import pytest
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
-    Drop,
-    HardState,
-    Heartbeat,
-    Raft,
-    RaftConfig,
-    Restored,
-    Role,
-    VoteReply,
-    VoteRequest,
-)
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import HardState, Restored
+from swarm_consensus.protocols.raft.messages import AppendEntries, Heartbeat, VoteReply, VoteRequest
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 NEW = HardState()
 

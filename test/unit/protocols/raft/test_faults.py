@@ -10,7 +10,8 @@ from raft_cluster import Cluster, Weather
 from raft_turnover import Turnover
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.raft import ProposalOutcome, Role
+from swarm_consensus.protocols.raft.effects import ProposalOutcome
+from swarm_consensus.protocols.raft.status import Role
 
 _TICKS = 240
 

@@ -11,29 +11,24 @@ from hypothesis import strategies as st
 import pytest
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Membership, Restored
+from swarm_consensus.protocols.raft.messages import (
     MESSAGE_TYPES,
     AppendEntries,
     AppendReply,
-    Drop,
-    Entry,
-    EntryKind,
-    HardState,
     Heartbeat,
     HeartbeatReply,
-    Membership,
     ProposalForward,
     ProposalReply,
-    Raft,
-    RaftConfig,
     ReadReply,
     ReadRequest,
-    Restored,
-    Role,
     TimeoutNow,
     VoteReply,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 HUGE = 2**63 - 1
 

@@ -6,22 +6,22 @@ import pytest
 from raft_cluster import Cluster
 from raft_invariants import Invariants
 
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
-    Drop,
-    Entry,
-    EntryKind,
-    HeartbeatReply,
+from swarm_consensus.protocols.raft.effects import (
     Persist,
     ProposalOutcome,
     Refusal,
-    Role,
-    TimeoutNow,
     TransferEnd,
     TransferResult,
+)
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind
+from swarm_consensus.protocols.raft.messages import (
+    AppendEntries,
+    HeartbeatReply,
+    TimeoutNow,
     VoteReply,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 
 def elected(voters: str = 'abc', learners: str = 'de', **settings: int) -> Cluster:

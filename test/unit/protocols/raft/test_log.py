@@ -7,21 +7,20 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.raft import (
-    ConfigError,
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import Persist
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
-    InvariantError,
     Membership,
-    Persist,
-    Raft,
-    RaftConfig,
     Restored,
     Snapshot,
     SnapshotMark,
 )
+from swarm_consensus.protocols.raft.errors import ConfigError, InvariantError
 from swarm_consensus.protocols.raft.log import UNAVAILABLE, RaftLog
+from swarm_consensus.protocols.raft.raft import Raft
 
 
 def entries(terms: str, first: int = 1) -> tuple[Entry, ...]:

@@ -7,28 +7,25 @@ from random import Random
 import pytest
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
+from swarm_consensus.protocols.raft.changes import encode_membership
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import (
     ChangeEnd,
-    ChangeReply,
-    ChangeRequest,
     ChangeResult,
-    Drop,
-    Entry,
-    EntryKind,
-    HardState,
-    Heartbeat,
-    InvariantError,
-    Membership,
-    Raft,
-    RaftConfig,
-    Restored,
-    Role,
     TransferEnd,
     TransferResult,
+)
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Membership, Restored
+from swarm_consensus.protocols.raft.errors import InvariantError
+from swarm_consensus.protocols.raft.messages import (
+    AppendEntries,
+    ChangeReply,
+    ChangeRequest,
+    Heartbeat,
     VoteRequest,
 )
-from swarm_consensus.protocols.raft.changes import encode_membership
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 
 def elected(voters: str = 'abc', learners: str = 'de', others: str = '', **kw: int) -> Cluster:

@@ -6,7 +6,8 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.raft import InvariantError, Membership
+from swarm_consensus.protocols.raft.entry import Membership
+from swarm_consensus.protocols.raft.errors import InvariantError
 from swarm_consensus.protocols.raft.memberships import Memberships
 
 

@@ -6,14 +6,14 @@ from collections.abc import Iterable
 
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.effects import ProposalOutcome
+from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     Heartbeat,
     HeartbeatReply,
     ProposalForward,
-    ProposalOutcome,
-    Raft,
 )
+from swarm_consensus.protocols.raft.raft import Raft
 
 
 def elected(**settings: int) -> Cluster:

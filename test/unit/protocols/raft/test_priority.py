@@ -8,22 +8,18 @@ import pytest
 from raft_cluster import Cluster
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.raft import (
-    Drop,
-    Entry,
-    EntryKind,
-    HardState,
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import TransferEnd
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored
+from swarm_consensus.protocols.raft.messages import (
     Heartbeat,
     HeartbeatReply,
-    Raft,
-    RaftConfig,
-    Restored,
-    Role,
     TimeoutNow,
-    TransferEnd,
     VoteReply,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 HANDOVER_TICKS = 80
 

@@ -6,21 +6,19 @@ from random import Random
 
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import ProposalOutcome, ProposalResult, Refusal
+from swarm_consensus.protocols.raft.entry import Restored
+from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     Heartbeat,
     ProposalForward,
-    ProposalOutcome,
     ProposalReply,
-    ProposalResult,
-    Raft,
-    RaftConfig,
-    Refusal,
-    Restored,
-    Role,
     VoteReply,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 
 def outcome(swarm: Cluster, request_id: str) -> tuple[ProposalOutcome, Refusal]:

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.raft import Membership
+from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.quorum import (
     Tally,
     halves,

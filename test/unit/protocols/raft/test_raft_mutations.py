@@ -20,19 +20,15 @@ import test_replication
 import test_snapshots
 import test_transfer
 
-from swarm_consensus.protocols.raft import (
-    AppendReply,
-    Effects,
-    HardState,
-    ProposalOutcome,
-    Raft,
-    Role,
-    Snapshot,
-)
 from swarm_consensus.protocols.raft.chunks import OutgoingSnapshot, SnapshotSource
 from swarm_consensus.protocols.raft.core import Core
+from swarm_consensus.protocols.raft.effects import Effects, ProposalOutcome
+from swarm_consensus.protocols.raft.entry import HardState, Snapshot
 from swarm_consensus.protocols.raft.log import RaftLog
+from swarm_consensus.protocols.raft.messages import AppendReply
 from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 SEEDS_MAX = 500
 

@@ -6,23 +6,21 @@ from random import Random
 
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import ReadResult, Refusal
+from swarm_consensus.protocols.raft.entry import HardState, Restored
+from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
-    HardState,
     Heartbeat,
     HeartbeatReply,
-    Raft,
-    RaftConfig,
     ReadReply,
     ReadRequest,
-    ReadResult,
-    Refusal,
-    Restored,
-    Role,
     VoteReply,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Role
 
 
 def elected(names: str = 'abc', **settings: int) -> Cluster:

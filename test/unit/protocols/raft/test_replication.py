@@ -7,22 +7,17 @@ from random import Random
 import pytest
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored
+from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
-    Drop,
-    Entry,
-    EntryKind,
-    HardState,
     Heartbeat,
     HeartbeatReply,
-    LogConflict,
-    Raft,
-    RaftConfig,
-    Restored,
-    Role,
     VoteReply,
 )
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, LogConflict, Role
 
 
 def entries(terms: str, first: int = 1) -> tuple[Entry, ...]:

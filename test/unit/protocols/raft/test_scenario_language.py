@@ -10,7 +10,8 @@ from scenario_play import play
 from scenario_stage import VERBS, Stage
 from scenario_text import ScenarioError, ScenarioFailure, parse, render
 
-from swarm_consensus.protocols.raft import MESSAGE_TYPES, Raft
+from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES
+from swarm_consensus.protocols.raft.raft import Raft
 
 HEADER = '# What it shows.\n# Source: nowhere.\n'
 

@@ -10,18 +10,13 @@ from scenario_play import play
 from scenario_text import ScenarioFailure
 import test_raft_mutations as known
 
-from swarm_consensus.protocols.raft import (
-    Membership,
-    Raft,
-    election,
-    quorum,
-    reconfiguration,
-    replication,
-)
+from swarm_consensus.protocols.raft import election, quorum, reconfiguration, replication
 from swarm_consensus.protocols.raft.chunks import IncomingSnapshot
+from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.log import RaftLog
 from swarm_consensus.protocols.raft.memberships import Memberships
 from swarm_consensus.protocols.raft.progress import Flow, FollowerProgress
+from swarm_consensus.protocols.raft.raft import Raft
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 

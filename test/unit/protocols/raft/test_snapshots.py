@@ -7,32 +7,29 @@ from random import Random
 import pytest
 from raft_cluster import Cluster, Weather, applied_in, state_of
 
-from swarm_consensus.protocols.raft import (
-    AppendEntries,
-    AppendReply,
-    ConfigError,
-    Drop,
+from swarm_consensus.protocols.raft.chunks import digest_of
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.effects import Persist, ProposalOutcome, Refusal, Send
+from swarm_consensus.protocols.raft.entry import (
     Entry,
     EntryKind,
     HardState,
+    Membership,
+    Restored,
+    Snapshot,
+    SnapshotMark,
+)
+from swarm_consensus.protocols.raft.errors import ConfigError, InvariantError
+from swarm_consensus.protocols.raft.messages import (
+    AppendEntries,
+    AppendReply,
     Heartbeat,
     HeartbeatReply,
-    InvariantError,
-    Membership,
-    Persist,
-    ProposalOutcome,
-    Raft,
-    RaftConfig,
-    Refusal,
-    Restored,
-    Role,
-    Send,
-    Snapshot,
     SnapshotChunk,
-    SnapshotMark,
     SnapshotReply,
 )
-from swarm_consensus.protocols.raft.chunks import digest_of
+from swarm_consensus.protocols.raft.raft import Raft
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 SETTINGS = {'trailing_entries': 0, 'snapshot_chunk_bytes': 50, 'snapshot_window': 4}
 ABC = Membership(('a', 'b', 'c'))

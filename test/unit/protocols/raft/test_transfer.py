@@ -4,20 +4,21 @@ from __future__ import annotations
 
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import (
-    AppendReply,
-    Drop,
-    Message,
-    ProposalForward,
+from swarm_consensus.protocols.raft.effects import (
     ProposalOutcome,
     ProposalResult,
     Refusal,
-    Role,
-    TimeoutNow,
     TransferEnd,
     TransferResult,
+)
+from swarm_consensus.protocols.raft.messages import (
+    AppendReply,
+    Message,
+    ProposalForward,
+    TimeoutNow,
     VoteRequest,
 )
+from swarm_consensus.protocols.raft.status import Drop, Role
 
 
 def elected(names: str = 'abc', **settings: int) -> Cluster:

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 from raft_cluster import Cluster
 
-from swarm_consensus.protocols.raft import ConfigError, Membership, RaftConfig
+from swarm_consensus.protocols.raft.config import RaftConfig
+from swarm_consensus.protocols.raft.entry import Membership
+from swarm_consensus.protocols.raft.errors import ConfigError
 from swarm_consensus.protocols.raft.voter_manager import Health, plan
 
 

@@ -8,24 +8,25 @@ from random import Random
 import msgspec
 import pytest
 
-from swarm_consensus.protocols.recall import (
+from swarm_consensus.protocols.recall.effects import (
     Fetch,
-    Found,
     LocalSearch,
+    Recalled,
+    RecallSend,
+    VerifyScores,
+)
+from swarm_consensus.protocols.recall.messages import (
+    Found,
     MemoriesWanted,
     Memory,
     MemoryNotification,
     Query,
-    Question,
-    Recalled,
     RecallQuestion,
     RecallReply,
-    RecallSend,
-    TeamRecall,
-    VerifyScores,
 )
 from swarm_consensus.protocols.recall.responder import QUESTIONS_MAX
-from swarm_consensus.protocols.recall.team import REQUESTS_MAX
+from swarm_consensus.protocols.recall.steps import Question
+from swarm_consensus.protocols.recall.team import REQUESTS_MAX, TeamRecall
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.transport.errors import MalformedError
 

@@ -6,8 +6,8 @@ import math
 
 import pytest
 
-from swarm_consensus.protocols.task_execution import Duty, DutySettings, MotionHistory
-from swarm_consensus.protocols.task_execution.duty import SECOND
+from swarm_consensus.protocols.task_execution.duty import SECOND, Duty, DutySettings
+from swarm_consensus.protocols.task_execution.motion import MotionHistory
 
 
 def test_an_empty_battery_has_to_be_charged_first() -> None:

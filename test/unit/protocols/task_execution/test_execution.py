@@ -6,10 +6,12 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.protocols.task_execution import (
+from swarm_consensus.protocols.task_execution.execution import (
     DRIVE,
+    SECOND,
     CallEnd,
     CancelCall,
+    Effect,
     ExecutionInput,
     ExecutionOutcome,
     ExecutionPlan,
@@ -17,7 +19,6 @@ from swarm_consensus.protocols.task_execution import (
     StartCall,
     TaskExecution,
 )
-from swarm_consensus.protocols.task_execution.execution import SECOND, Effect
 
 THERE = ExecutionInput(way_m=0.1, resting=True, moved_ns=0)
 ON_ITS_WAY = ExecutionInput(way_m=5.0, resting=False, moved_ns=0)

@@ -7,21 +7,20 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.protocols.allocation import Task
+from swarm_consensus.protocols.allocation.values import Task
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.tasks import (
+from swarm_consensus.protocols.tasks import book as book_module
+from swarm_consensus.protocols.tasks.book import TaskBook
+from swarm_consensus.protocols.tasks.operations import (
     AddTask,
     Award,
     CancelTask,
     Renew,
     Report,
     ReportKind,
-    TaskBook,
-    TaskRecord,
     TaskResultStatus,
-    TaskStatus,
 )
-from swarm_consensus.protocols.tasks import book as book_module
+from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
 
 TTL = 1_000
 
