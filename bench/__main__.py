@@ -18,41 +18,41 @@ import time
 from typing import Any
 
 # In the order of running; each has rows().
-MODULES = (
-    'inference',
-    'detection',
-    'detector_worlds',
-    'tracking',
-    'objects',
-    'calibration',
-    'decision',
-    'robot_cost',
-    'agreed',
-    'raft_core',
-    'raft_dds',
-    'raft_disk',
-    'client',
-    'raft_memory',
-    'event_log',
-    'recall',
-    'recall_search',
-    'failover',
-    'lossy',
-    'stop',
-    'agreement_rounds',
-    'shared_state',
-    'fusion_rounds',
-    'traffic',
-    'radio',
-    'in_process',
-    'overload',
-    'models',
-    'membership',
-    'missions',
-    'allocation',
-    'allocation_scenario',
-    'search',
-)
+MODULES = {
+    'inference': 'bench.inference',
+    'detection': 'bench.detection',
+    'detector_worlds': 'bench.detector_worlds',
+    'tracking': 'bench.tracking',
+    'objects': 'bench.objects',
+    'calibration': 'bench.calibration',
+    'decision': 'bench.decision',
+    'robot_cost': 'bench.robot_cost',
+    'agreed': 'bench.agreed',
+    'raft_core': 'bench.raft_core',
+    'raft_dds': 'bench.raft_dds',
+    'raft_disk': 'bench.raft_disk',
+    'client': 'bench.client',
+    'raft_memory': 'bench.raft_memory',
+    'event_log': 'bench.event_log',
+    'recall': 'bench.recall',
+    'recall_search': 'bench.recall_search',
+    'failover': 'bench.failover',
+    'lossy': 'bench.lossy',
+    'stop': 'bench.stop',
+    'agreement_rounds': 'bench.agreement_rounds',
+    'shared_state': 'bench.shared_state',
+    'fusion_rounds': 'bench.fusion_rounds',
+    'traffic': 'bench.traffic',
+    'radio': 'bench.radio',
+    'in_process': 'bench.in_process',
+    'overload': 'bench.overload',
+    'models': 'bench.models',
+    'membership': 'bench.membership',
+    'missions': 'bench.missions',
+    'allocation': 'bench.allocation',
+    'allocation_scenario': 'bench.allocation_scenario',
+    'search': 'bench.search',
+}
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5
 
@@ -159,7 +159,7 @@ def main() -> int:
     for name in wanted:
         print(f'measuring {name} ...', file=sys.stderr, flush=True)
         where, begun = {'commit': commit(), **machine()}, time.monotonic()
-        measured = importlib.import_module(f'bench.{name}').rows()
+        measured = importlib.import_module(MODULES[name]).rows()
         keep(OUTPUT, name, {**where, 'seconds': time.monotonic() - begun, 'rows': measured})
         rows += measured
     print(table(rows))

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 import shlex
 from typing import cast
 
@@ -51,14 +50,14 @@ def compose(
         for judge in robot.judges:
             parameters = clock | _judge(swarm, robot, judge)
             agent = _node(swarm, robot, AGENT_NODE, judge.name, parameters)
-            specs.append(replace(agent, room='agents'))
+            specs.append(agent)
         if robot.gate is not None:
             parameters = clock | dict(robot.gate)
             specs.append(_node(swarm, robot, VELOCITY_GATE, VELOCITY_GATE, parameters))
         if robot.worker is not None:
             parameters = clock | {'robot': robot.name} | dict(robot.worker)
             worker = _node(swarm, robot, NAV_WORKER, NAV_WORKER, parameters)
-            specs.append(replace(worker, room='workers'))
+            specs.append(worker)
     return specs
 
 
@@ -75,7 +74,6 @@ def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:
         remappings=remappings_of_all(VIEW_NODE, _namespaces(swarm), swarm.topics),
         environment=middleware.environment(swarm.network),
         files=middleware.files(swarm.network),
-        room='live',
     )
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import sys
 
 from swarm_consensus.composition.child_process import ProcessCommand
+from swarm_consensus.composition.node_names import MODULES
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import prepare
 
@@ -31,7 +32,7 @@ def node_commands(
     commands = []
     for spec in specs:
         prepared = prepare(spec, folder)
-        module = f'{spec.package}.{spec.room}.{spec.executable}'
+        module = MODULES[spec.executable]
         commands.append(
             ProcessCommand(
                 label=spec.label,

@@ -9,3 +9,16 @@ GAZEBO_NODE = 'gazebo_node'
 GAZEBO_BRIDGE = 'gazebo_bridge'
 NAV_WORKER = 'nav_worker'
 VELOCITY_GATE = 'velocity_gate'
+
+# The Python module of each executable.
+MODULES = {
+    CONSENSUS_NODE: 'swarm_consensus.nodes.consensus_node',
+    INFERENCE_NODE: 'swarm_consensus.nodes.inference_node',
+    AGENT_NODE: 'swarm_consensus.agents.agent_node',
+    VIEW_NODE: 'swarm_consensus.live.view_node',
+    SIM_NODE: 'swarm_consensus.sim.sim_node',
+    GAZEBO_NODE: 'swarm_consensus.sim.gazebo.gazebo_node',
+    GAZEBO_BRIDGE: 'swarm_consensus.sim.gazebo.gazebo_bridge',
+    NAV_WORKER: 'swarm_consensus.workers.nav_worker',
+    VELOCITY_GATE: 'swarm_consensus.nodes.velocity_gate',
+}

@@ -15,14 +15,13 @@ class NodeSpec:
     Specification of one node.
 
     :param robot: the robot that the node belongs to, or ''.
-    :param executable: executable name; its Python module is `swarm_consensus.<room>.<executable>`.
+    :param executable: program of the package; a key of `node_names.MODULES`.
     :param name: node name.
     :param namespace: absolute namespace.
     :param parameters: ROS parameters by flat name; omitted ones keep their defaults.
     :param remappings: (from, to) remapping rules.
     :param environment: variables added to the parent process's environment.
     :param files: variables that must point to a file, each with the file's content.
-    :param room: subpackage that contains the executable.
     :param essential: whether the whole run ends if this node exits and is not restarted.
     """
 
@@ -35,7 +34,6 @@ class NodeSpec:
     remappings: tuple[tuple[str, str], ...] = ()
     environment: Mapping[str, str] = field(default_factory=dict)
     files: Mapping[str, str] = field(default_factory=dict)
-    room: str = 'nodes'
     essential: bool = False
 
     @property

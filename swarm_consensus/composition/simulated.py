@@ -14,7 +14,6 @@ from swarm_consensus.composition.renaming import remappings_of_all
 from swarm_consensus.composition.swarm import Inference, Robot, Swarm
 from swarm_consensus.composition.swarm_paths import resolve
 
-SIM_ROOM = 'sim'
 RADIO_TOPIC = '/radio_links'
 # Settings for robots that find objects in this world and drive to them. With a lower score, the
 # detector mistakes wall ends for objects.
@@ -65,7 +64,6 @@ def simulated(
         remappings=remappings_of_all(SIM_NODE, namespaces, swarm.topics),
         environment=middleware.environment(swarm.network),
         files=middleware.files(swarm.network),
-        room=SIM_ROOM,
     )
     return [world, *(_in_world(spec, twist) for spec in compose(swarm, use_sim_time=True))]
 

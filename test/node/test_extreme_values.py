@@ -304,9 +304,7 @@ def test_gazebo_node_and_its_robot(processes, probe, tmp_path, figure, seed):
     model = robot_model.instance(arena_sdf.robot(4 / 3), 'robot_1', '/robot_1', 9)
     sdf.write(model, tmp_path / 'robot_1.sdf')
     parameters = {**world.parameters, 'directory': str(tmp_path)}
-    world = replace(
-        world, room='sim.gazebo', executable=GAZEBO_NODE, name=GAZEBO_NODE, parameters=parameters
-    )
+    world = replace(world, executable=GAZEBO_NODE, name=GAZEBO_NODE, parameters=parameters)
     rounds = count(20)
 
     def scene() -> dict[str, Any]:

@@ -183,7 +183,7 @@ def _nodes(
     directory: Path,
 ) -> Iterator[NodeSpec]:
     """Yield the two nodes that replace sim_node."""
-    base = replace(sim_node, room='sim.gazebo', essential=True)
+    base = replace(sim_node, essential=True)
     parameters = {**base.parameters, 'directory': str(directory)}
     yield replace(base, executable=GAZEBO_NODE, name=GAZEBO_NODE, parameters=parameters)
     if options.ros_gz:

@@ -17,7 +17,7 @@ def judges(text: str, subject: str = SUBJECT) -> dict[str, dict[str, object]]:
     text = f'swarm: team\nsubjects:\n  door: {subject}\n  gate: {SUBJECT}\n{text}'
     specs = compose(parse_swarm(text, '/somewhere/swarm.yaml'))
     found = [spec for spec in specs if spec.executable == 'agent_node']
-    assert all(spec.room == 'agents' for spec in found)
+    assert all(spec.executable == 'agent_node' for spec in found)
     return {spec.full_name: dict(spec.parameters) for spec in found}
 
 

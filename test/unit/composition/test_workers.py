@@ -17,7 +17,9 @@ PICK = 'pick=action:arm/pick:my_interfaces/action/Pick {what: $task, at: [$x, "r
 
 def workers(text: str) -> dict[str, dict[str, Any]]:
     specs = compose(parse_swarm(f'swarm: team\n{text}', '/somewhere/swarm.yaml'))
-    return {spec.full_name: dict(spec.parameters) for spec in specs if spec.room == 'workers'}
+    return {
+        spec.full_name: dict(spec.parameters) for spec in specs if spec.executable == 'nav_worker'
+    }
 
 
 def test_each_robot_has_its_worker() -> None:

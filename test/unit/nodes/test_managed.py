@@ -17,15 +17,15 @@ def assigned(kind: type) -> set[str]:
 @pytest.mark.parametrize(
     ('module', 'name'),
     [
-        ('nodes.consensus_node', 'ConsensusNode'),
-        ('nodes.inference_node', 'InferenceNode'),
-        ('sim.sim_node', 'SimNode'),
-        ('live.view_node', 'ViewNode'),
+        ('swarm_consensus.nodes.consensus_node', 'ConsensusNode'),
+        ('swarm_consensus.nodes.inference_node', 'InferenceNode'),
+        ('swarm_consensus.sim.sim_node', 'SimNode'),
+        ('swarm_consensus.live.view_node', 'ViewNode'),
     ],
 )
 def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:
     """Executors read some of them."""
-    node = getattr(import_module(f'swarm_consensus.{module}'), name)
+    node = getattr(import_module(module), name)
     bases = [each for each in node.__mro__ if each.__module__.startswith('rclpy')]
     theirs = set().union(*map(assigned, bases))
     assert '_timers' in theirs
