@@ -236,7 +236,7 @@ setup(
             f'view_node = {PACKAGE}.live.view_node:main',
             f'agent_node = {PACKAGE}.agents.agent_node:main',
             f'nav_worker = {PACKAGE}.workers.nav_worker:main',
-            f'velocity_gate = {PACKAGE}.nodes.velocity_gate:main',
+            f'velocity_gate = {PACKAGE}.features.stop.node.velocity_gate:main',
             f'swarm = {PACKAGE}.cli.main:main',
         ]
     },

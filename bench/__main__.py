@@ -38,7 +38,7 @@ MODULES = {
     'recall_search': 'bench.recall_search',
     'failover': 'bench.failover',
     'lossy': 'bench.lossy',
-    'stop': 'bench.stop',
+    'stop': 'bench.features.stop.stop',
     'agreement_rounds': 'bench.agreement_rounds',
     'shared_state': 'bench.shared_state',
     'fusion_rounds': 'bench.fusion_rounds',

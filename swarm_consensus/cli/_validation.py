@@ -10,7 +10,6 @@ import sys
 from typing import Any
 
 from swarm_consensus.agents.judge_validation import validate_judge
-from swarm_consensus.composition.gate_parameters import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
 from swarm_consensus.composition.node_names import (
@@ -25,6 +24,7 @@ from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.topic_names import resolve_topic
 from swarm_consensus.composition.worker_parameters import NAV_WORKER_PARAMETERS
+from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.missions.registry import Registry, RegistryError, named_entry
 from swarm_consensus.nodes.action_types import action_of
 from swarm_consensus.nodes.consensus_settings import with_defaults

@@ -18,7 +18,6 @@ from swarm_consensus import client
 from swarm_consensus.client.administration import AdministrationMethods
 from swarm_consensus.client.decisions import DecisionMethods
 from swarm_consensus.client.event_log import EventLog
-from swarm_consensus.client.fleet import Fleet
 from swarm_consensus.client.keyvalue import KeyValueMethods
 from swarm_consensus.client.locks import Election, Lock
 from swarm_consensus.client.memories import Memories
@@ -28,6 +27,7 @@ from swarm_consensus.client.objects import Objects
 from swarm_consensus.client.shared import SharedState
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.client.tasks import Tasks
+from swarm_consensus.features.stop.client import Fleet
 
 HEAD = (
     '[python.md](python.md) shows how to use the client. The methods are written here as in an '

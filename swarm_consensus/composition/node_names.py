@@ -20,5 +20,5 @@ MODULES = {
     GAZEBO_NODE: 'swarm_consensus.sim.gazebo.gazebo_node',
     GAZEBO_BRIDGE: 'swarm_consensus.sim.gazebo.gazebo_bridge',
     NAV_WORKER: 'swarm_consensus.workers.nav_worker',
-    VELOCITY_GATE: 'swarm_consensus.nodes.velocity_gate',
+    VELOCITY_GATE: 'swarm_consensus.features.stop.node.velocity_gate',
 }

@@ -21,7 +21,6 @@ from swarm_consensus.composition.draft import (
     texts,
 )
 from swarm_consensus.composition.fused_checks import FUSED_CHECKS
-from swarm_consensus.composition.gate_checks import GATE_CHECKS
 from swarm_consensus.composition.judge_checks import JUDGE_CHECKS
 from swarm_consensus.composition.memory_checks import MEMORY_CHECKS
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
@@ -33,6 +32,7 @@ from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
 from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
+from swarm_consensus.features.stop.checks import GATE_CHECKS
 from swarm_consensus.inference.labels import distinct
 
 # Same limit as in the nodes. ImageNet labels with their synonyms have up to 185 characters.

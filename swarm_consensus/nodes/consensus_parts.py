@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarm_consensus.features.stop.node.services import StopServices
 from swarm_consensus.nodes.belief_topics import BeliefTopics
 from swarm_consensus.nodes.keyvalue_services import KeyValueServices
 from swarm_consensus.nodes.membership_services import MembershipServices
@@ -13,7 +14,6 @@ from swarm_consensus.nodes.model_services import model_services
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.shared_services import SharedServices
 from swarm_consensus.nodes.status_topics import StatusTopics
-from swarm_consensus.nodes.stop_services import StopServices
 from swarm_consensus.nodes.stream_services import StreamServices
 from swarm_consensus.nodes.subject_services import SubjectServices
 from swarm_consensus.nodes.task_services import TaskServices

@@ -8,6 +8,7 @@ from random import Random
 
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import AnyCommand
+from swarm_consensus.features.stop.runtime.interlock import StepInterlock
 from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft.raft import Raft
@@ -22,7 +23,6 @@ from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.runtime.requests import Requests
 from swarm_consensus.runtime.robot_searches import RobotSearches
 from swarm_consensus.runtime.sender import Sender
-from swarm_consensus.runtime.step_interlock import StepInterlock
 from swarm_consensus.storage.chunks import Chunks
 from swarm_consensus.storage.port import Storage
 from swarm_consensus.transport.codec import Codec

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Annotated
 
+from swarm_consensus.features.stop.runtime.records import STOPS_KEY
 from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.crdt.effects import Image, ReplicaMetadata, ReplicaWrite
@@ -18,7 +19,6 @@ from swarm_consensus.protocols.crdt.kinds import KEY_CHARACTERS_MAX, Write
 from swarm_consensus.protocols.crdt.settlement import Settlement
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.shared_requests import PREFIX, RecentRequests
-from swarm_consensus.runtime.stop_records import STOPS_KEY
 from swarm_consensus.transport.codec import Codec
 
 STANDING_KEY = 'shared'

@@ -29,6 +29,7 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.features.stop.protocol.messages import HoldNews, StopNews
 from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
 from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
@@ -42,7 +43,6 @@ from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPE
 from swarm_consensus.protocols.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES
 from swarm_consensus.protocols.recall.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
-from swarm_consensus.protocols.stop.messages import HoldNews, StopNews
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat

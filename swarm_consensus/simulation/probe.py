@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from swarm_consensus.decision.stop_releases import StopReleases
+from swarm_consensus.features.stop.protocol.releases import StopReleases
 from swarm_consensus.protocols.agreement.broadcast import PieceRules
 from swarm_consensus.protocols.crdt.operations import SharedItem, items_at
 from swarm_consensus.protocols.raft.entry import Membership

@@ -14,10 +14,19 @@ from functools import partial
 from random import Random
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.stop.messages import (
+    GateUpdate,
+    ReleaseRequest,
+    ReleaseResponse,
+    StopNotification,
+    StopRequest,
+    StopResponse,
+)
+from swarm_consensus.features.stop.protocol.gate import VelocityGate
+from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.stop.gate import VelocityGate
-from swarm_consensus.protocols.stop.messages import Motion, Stop
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import NameTaken, Output
@@ -28,15 +37,6 @@ from swarm_consensus.runtime.mission_events import (
     UserOperation,
 )
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.stop_events import (
-    GateUpdate,
-    ReleaseRequest,
-    ReleaseResponse,
-    StopNotification,
-    StopRequest,
-    StopResponse,
-)
-from swarm_consensus.runtime.stop_feature import StopFeature
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.nemesis.clocks import Stalls
 from swarm_consensus.simulation.nemesis.power import Blackouts, Crashes

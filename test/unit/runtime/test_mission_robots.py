@@ -10,6 +10,7 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
 from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
 from swarm_consensus.missions.payload import unpack
 from swarm_consensus.protocols.allocation.values import Task, Worker
@@ -17,7 +18,6 @@ from swarm_consensus.protocols.missions.events import MissionCompleted, MissionS
 from swarm_consensus.protocols.tasks.operations import AddTask, ReportKind
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
-from swarm_consensus.runtime.stop_events import ReleaseRequest, StopRequest
 from swarm_consensus.runtime.task_events import (
     TaskEnded,
     TaskGo,

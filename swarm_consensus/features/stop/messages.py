@@ -1,0 +1,124 @@
+"""Runtime inputs and outputs of the fleet stop."""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.stop.protocol.gate import GateOrder
+from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.protocol.releases import ReleaseOutcome
+from swarm_consensus.protocols.values import value
+from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
+
+
+@value
+class StopRequest(FeatureInput):
+    """
+    Local request to stop all robots or to query their motion state.
+
+    :param stop: whether to stop the robots.
+    :param timeout_ns: how long to wait for all robots to be at rest; 0 responds immediately.
+    :param request_id: idempotency key, so that a retry does not stop again; '' disables it.
+    """
+
+    key: int
+    stop: bool
+    timeout_ns: int
+    request_id: str = ''
+
+
+@value
+class RobotMotion:
+    """
+    Motion state of one robot in the swarm.
+
+    :param motion: the motion state; None if the robot did not answer.
+    :param reason: why the robot is not known to be at rest. Starts with `held` if something other
+        than a stop holds the robot.
+    """
+
+    robot: str
+    motion: Motion | None
+    reason: str = ''
+
+
+@value
+class StopResponse(FeatureOutput):
+    """
+    Response to every StopRequest: the motion states reported within the last second.
+
+    :param stops: active stops known to this robot.
+    """
+
+    key: int
+    stops: tuple[Stop, ...]
+    robots: tuple[RobotMotion, ...]
+
+    @property
+    def all_at_rest(self) -> bool:
+        """Return whether every robot has reported being at rest."""
+        return all(each.motion is Motion.AT_REST for each in self.robots)
+
+
+@value
+class ReleaseRequest(FeatureInput):
+    """
+    Local request to release stops.
+
+    :param operation: stops to release; () releases all that this robot knows.
+    :param alone: whether to release only this robot, while it cannot reach a majority.
+    """
+
+    key: int
+    operation: tuple[Stop, ...]
+    request_id: str
+    timeout_ns: int
+    alone: bool = False
+
+
+@value
+class ReleaseResponse(FeatureOutput):
+    """Response to a ReleaseRequest; always sent."""
+
+    key: int
+    status: Status
+    reason: str
+    outcome: ReleaseOutcome | None = None
+
+
+@value
+class GateUpdate(FeatureInput):
+    """
+    Report from this robot's velocity gate, sent several times per second.
+
+    :param incarnation: incarnation in the order that the gate is obeying.
+    :param hold: hold number in that order.
+    :param silence_ns: how long the robot may move without a majority; 0 for no limit.
+    :param fault: why the gate itself holds the robot; '' if it does not; None if not reported.
+    """
+
+    incarnation: int
+    hold: int
+    motion: Motion
+    silence_ns: int
+    fault: str | None = None
+
+
+@value
+class ButtonUpdate(FeatureInput):
+    """Reports whether the first message of a periodic stop button is still pending."""
+
+    awaited: bool
+
+
+@value
+class StopNotification(FeatureOutput):
+    """
+    Reports whether this robot may move; sent after each change and each GateUpdate.
+
+    :param stops: stops active on this robot.
+    :param reason: why the robot may not move; '' if it may.
+    """
+
+    order: GateOrder
+    stops: tuple[Stop, ...]
+    reason: str

@@ -1,0 +1,203 @@
+"""
+Swarm-wide stops in consensus_node: services `stop` and `release_stop`, topic `stop_button`.
+
+`stop_state` tells a velocity gate whether the robot may move. The gate responds on `gate_state` and
+reports its own holds on `gate_hold`.
+"""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from rclpy.clock import Clock, ClockType
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from std_msgs.msg import Bool, String
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.stop.messages import (
+    ButtonUpdate,
+    GateUpdate,
+    ReleaseRequest,
+    ReleaseResponse,
+    StopNotification,
+    StopRequest,
+)
+from swarm_consensus.features.stop.protocol.button import PRESSED, StopButton
+from swarm_consensus.features.stop.protocol.messages import Motion, parse_stop
+from swarm_consensus.msg import GateState, RobotMotion, StopState
+from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
+from swarm_consensus.runtime.driver import Driver
+from swarm_consensus.srv import ReleaseStop, Stop
+
+# Key of fire-and-forget requests.
+NO_KEY = 0
+BUTTON_DEPTH = 10
+# Interval for discovering buttons; well below the 1.5 s hold after a robot boots.
+BUTTON_SEARCH_S = 0.25
+# Number of button checks per timeout, and the minimum interval between them.
+BUTTON_CHECKS, BUTTON_CHECK_S_MIN = 10, 0.01
+
+
+class StopServices(NodePart):
+    """Node part for swarm-wide stops."""
+
+    outputs: ClassVar[tuple[type, ...]] = (StopNotification,)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._gate_fault: str | None = None
+        self._stopped = False
+        self._refused = ''
+        self._serve(Stop, 'stop', self._on_stop)
+        self._serve(ReleaseStop, 'release_stop', self._on_release)
+        self._states = self._advertise(
+            StopState,
+            'stop_state',
+            QoSProfile(
+                depth=1,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.TRANSIENT_LOCAL,
+            ),
+        )
+        newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+        self._subscribe(GateState, 'gate_state', self._on_gate, newest)
+        self._subscribe(String, 'gate_hold', self._on_gate_hold, newest)
+        self._connect_button(context.values['stop_button_timeout'])
+
+    def _connect_button(self, timeout_s: float) -> None:
+        self._button = StopButton(timeout_s)
+        qos = QoSProfile(depth=BUTTON_DEPTH, reliability=ReliabilityPolicy.RELIABLE)
+        self._subscribe(Bool, 'stop_button', self._on_button, qos)
+        self._button_states = StateSubscriptions(
+            self._node, Bool, 'stop_button', self._on_button, qos, self._group, BUTTON_SEARCH_S
+        )
+        self._destroyers.append(self._button_states.destroy)
+        if timeout_s:
+            period_s = max(timeout_s / BUTTON_CHECKS, BUTTON_CHECK_S_MIN)
+            timer = self._node.create_timer(
+                period_s,
+                lambda: self._check_button(period_s),
+                callback_group=self._group,
+                clock=Clock(clock_type=ClockType.STEADY_TIME),
+            )
+            self._destroyers.append(lambda: self._node.destroy_timer(timer))
+
+    def begin(self, driver: Driver) -> None:
+        """Apply the button state received while the node was inactive."""
+        super().begin(driver)
+        self._stopped = False
+        if self._button.awaited:
+            driver.put(ButtonUpdate(awaited=True))
+        if self._button.pressed:
+            self._call_stop(PRESSED)
+        self._enforce_button()
+
+    def end(self) -> None:
+        """Clear a handled press, so that the next activation does not repeat its stop."""
+        super().end()
+        self._button.pressed = False
+
+    def deliver(self, output: StopNotification) -> None:
+        """Publish whether this robot may move."""
+        self._stopped = bool(output.stops) and output.order.held
+        if self._enforce_button():
+            # The notification of the new stop follows; the gate must not open in between.
+            return
+        self._states.publish(
+            StopState(
+                held=output.order.held,
+                reason=output.reason,
+                stops=[stop.name for stop in output.stops],
+                incarnation=output.order.incarnation,
+                hold=output.order.hold,
+            )
+        )
+
+    def _on_button(self, message: Bool) -> None:
+        """Stop when the button is pressed, and again if it is still pressed after a release."""
+        was_pressed, was_awaited = self._button.pressed, self._button.awaited
+        self._button.receive(message.data)
+        if message.data and not (was_pressed and self._stopped):
+            self._call_stop(PRESSED)
+        if was_awaited and self._driver is not None:
+            self._driver.put(ButtonUpdate(awaited=False))
+
+    def _check_button(self, period_s: float) -> None:
+        # Count timer periods, so that a stall of this process does not time out the button.
+        before = self._button_demand()
+        self._button.pass_time(period_s)
+        # Issue a new stop even if one is active, so that releasing the older one does not clear it.
+        if not before and (demand := self._button_demand()):
+            self._call_stop(demand)
+
+    def _button_demand(self) -> str:
+        latched = self._button_states.latched
+        return self._button.demand(latched is not None and latched.data)
+
+    def _enforce_button(self) -> bool:
+        """Issue a stop if the button requires one and none is active; return True if issued."""
+        demand = '' if self._stopped else self._button_demand()
+        if demand:
+            self._call_stop(demand)
+        return bool(demand)
+
+    def _call_stop(self, reason: str) -> None:
+        driver = self._driver
+        if driver is not None:
+            self._stopped = True
+            driver.put(StopRequest(NO_KEY, stop=True, timeout_ns=0))
+            self._node.get_logger().warning(reason)
+
+    def _on_gate_hold(self, message: String) -> None:
+        self._gate_fault = message.data
+
+    def _on_gate(self, message: GateState) -> None:
+        driver = self._driver
+        if driver is None:
+            return
+        try:
+            motion = Motion(message.motion)
+        except ValueError:
+            if not self._refused:
+                self._refused = f'motion {message.motion} on `gate_state` is none of RobotMotion'
+                self._node.get_logger().warning(self._refused)
+            motion = Motion.UNKNOWN
+        silence_ns = duration_ns(message.silence)
+        driver.put(
+            GateUpdate(message.incarnation, message.hold, motion, silence_ns, self._gate_fault)
+        )
+
+    async def _on_stop(self, request: Stop.Request, response: Stop.Response) -> Stop.Response:
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._ask(
+            lambda key: StopRequest(key, request.stop, timeout_ns, request.request_id)
+        )
+        if answer is None:
+            response.reason = INACTIVE
+            return response
+        response.at_rest = answer.all_at_rest
+        response.stops = [stop.name for stop in answer.stops]
+        response.robots = [
+            RobotMotion(robot=each.robot, motion=int(each.motion or 0), reason=each.reason)
+            for each in answer.robots
+        ]
+        return response
+
+    async def _on_release(
+        self, request: ReleaseStop.Request, response: ReleaseStop.Response
+    ) -> ReleaseStop.Response:
+        try:
+            stops = tuple(parse_stop(name) for name in request.stops)
+        except ValueError as error:
+            response.status, response.reason = int(Status.REFUSED), str(error)
+            return response
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._ask(
+            lambda key: ReleaseRequest(key, stops, request.request_id, timeout_ns, request.alone)
+        ) or ReleaseResponse(NO_KEY, Status.REFUSED, INACTIVE)
+        response.status, response.reason = int(answer.status), answer.reason
+        if answer.outcome is not None:
+            response.stops = [stop.name for stop in answer.outcome.stops]
+        return response

@@ -1,0 +1,236 @@
+"""
+velocity_gate: forwards controller velocities to the base, or holds the robot at rest.
+
+It holds the robot from startup until consensus_node reports that no stop is active, and whenever
+that node is silent. It also holds on an invalid velocity, a second publisher that bypasses the
+gate, or a message type it cannot match, and reports these holds on `gate_hold`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+import math
+import sys
+import time
+from typing import Any
+
+from geometry_msgs.msg import Twist, TwistStamped
+from nav_msgs.msg import Odometry
+from rclpy.clock import Clock, ClockType
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.qos_overriding_options import QoSOverridingOptions
+from rclpy.task import Future
+from std_msgs.msg import String
+
+from swarm_consensus.features.stop.node.velocity_topics import VelocityTopics, twist_of
+from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
+from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
+from swarm_consensus.msg import GateState, StopState
+from swarm_consensus.nodes.executor import program
+from swarm_consensus.nodes.managed import ManagedNode, StartError
+from swarm_consensus.nodes.parameters import NodeParameters
+
+# Period of zero velocities while the gate is closed; consensus_node gets a report every second
+# period.
+PERIOD_S = 0.05
+# Future is generic only in Kilted and later, where Nav2 sends TwistStamped.
+STAMPED = hasattr(Future, '__class_getitem__')
+# Periods between two checks of the velocity types.
+FOLLOW_TICKS = 5
+
+
+class VelocityGateNode(ManagedNode):
+    """
+    The lifecycle node; docs/stop.md describes it.
+
+    :param arguments: passed to the rclpy node.
+    """
+
+    def __init__(self, **arguments: Any) -> None:
+        super().__init__('velocity_gate', **arguments)
+        self._gate: VelocityGate | None = None
+        self._settings = NodeParameters(self, frozen=lambda: self._gate is not None)
+        values = self._settings.declare(VELOCITY_GATE_PARAMETERS)
+        self._settings.warn_of_unknown()
+        self.autostart = bool(values['autostart'])
+        self._entities: list[Callable[[], object]] = []
+        self._active = False
+        self._ticks = 0
+        self._order_reason = ''
+        self._bypass = ''
+        # The reason that was logged last.
+        self._told = ''
+
+    # -- lifecycle --------------------------------------------------------------------------------
+
+    def configure(self) -> None:
+        values: Mapping[str, Any] = self._settings.values
+        try:
+            validate_gate(values)
+        except ValueError as error:
+            raise StartError(str(error)) from None
+        silence = values['silence']
+        stamped = {'twist': False, 'twist_stamped': True}.get(values['message'], STAMPED)
+        self._silence = silence
+        self._gate = VelocityGate(
+            int(silence * 1000), values['linear_at_rest'], values['angular_at_rest']
+        )
+        reliable = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
+        # Best effort is compatible with every publisher.
+        newest = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
+        latched = QoSProfile(
+            depth=1,
+            reliability=ReliabilityPolicy.RELIABLE,
+            durability=DurabilityPolicy.TRANSIENT_LOCAL,
+        )
+        self._velocities = VelocityTopics(
+            self, TwistStamped if stamped else Twist, values['message'] != 'auto', self._on_velocity
+        )
+        self._entities.append(self._velocities.destroy)
+        self._states = self._advertise(GateState, 'gate_state', reliable)
+        self._holds = self._advertise(String, 'gate_hold', reliable)
+        self._subscribe(Odometry, 'odom', self._on_odometry, newest)
+        self._subscribe(StopState, 'stop_state', self._on_order, latched)
+        # Use the steady clock: the robot must stop even while simulated time is paused.
+        clock = Clock(clock_type=ClockType.STEADY_TIME)
+        timer = self.create_timer(PERIOD_S, self._tick, clock=clock)
+        self._entities.append(lambda: self.destroy_timer(timer))
+
+    def _advertise(self, kind: Any, topic: str, qos: QoSProfile) -> Any:
+        options = QoSOverridingOptions.with_default_policies()
+        publisher = self.create_lifecycle_publisher(
+            kind, topic, qos, qos_overriding_options=options
+        )
+        self._entities.append(lambda: self.destroy_lifecycle_publisher(publisher))
+        return publisher
+
+    def _subscribe(
+        self, kind: Any, topic: str, callback: Callable[[Any], None], qos: QoSProfile
+    ) -> None:
+        subscription = self.create_subscription(kind, topic, callback, qos)
+        self._entities.append(lambda: self.destroy_subscription(subscription))
+
+    def activate(self) -> None:
+        self._active = True
+        self._ticks = 0
+        self._tick()
+
+    def deactivate(self) -> None:
+        self._halt()
+        self._active = False
+
+    def release(self) -> None:
+        while self._entities:
+            self._entities.pop()()
+        self._gate = None
+
+    # -- input -------------------------------------------------------------------------------------
+
+    def _on_velocity(self, message: Twist | TwistStamped) -> None:
+        assert self._gate is not None
+        self._gate.command(*_speeds(twist_of(message)), _now_ms())
+        if self._reason():
+            self._look()
+        elif self._active:
+            self._velocities.send(message)
+
+    def _on_odometry(self, message: Odometry) -> None:
+        assert self._gate is not None
+        at, turn = message.pose.pose.position, message.pose.pose.orientation
+        pose = at.x, at.y, at.z, turn.x, turn.y, turn.z, turn.w
+        stamp_ms = message.header.stamp.sec * 1000 + message.header.stamp.nanosec // 1_000_000
+        self._gate.measure(*_speeds(message.twist.twist), _now_ms(), pose, stamp_ms)
+
+    def _on_order(self, message: StopState) -> None:
+        assert self._gate is not None
+        order = GateOrder(message.held, message.incarnation, message.hold)
+        changed = order != self._gate.order
+        self._gate.obey(order, _now_ms())
+        self._order_reason = (message.reason or 'stop_state says so') if message.held else ''
+        if changed:
+            self._look()
+            self._report()
+
+    # -- the gate ---------------------------------------------------------------------------------
+
+    def _fault(self) -> str:
+        """Return the fault for which the gate closed itself, or '' if there is none."""
+        assert self._gate is not None
+        return self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
+
+    def _reason(self) -> str:
+        """Return why the gate is closed, or '' if it is open."""
+        return self._fault() or self._order_reason
+
+    def _look(self) -> None:
+        """Hold the robot while the gate is closed, and log changes of the reason."""
+        reason = self._reason()
+        if reason:
+            self._halt()
+        if reason != self._told and self._active:
+            self._told = reason
+            if self._bypass or self._velocities.broken:
+                self.get_logger().error(f'the robot is held: {reason}')
+            elif reason:
+                self.get_logger().warning(f'the robot is held: {reason}')
+            else:
+                self.get_logger().info('the robot may move')
+
+    def _halt(self) -> None:
+        if self._active:
+            self._velocities.send(Twist())
+
+    def _tick(self) -> None:
+        if not self._active:
+            return
+        if not self._ticks % FOLLOW_TICKS:
+            self._follow_types()
+        self._ticks += 1
+        if self._ticks % 2:
+            self._bypass = self._velocities.bypass()
+            self._report()
+        self._look()
+
+    def _report(self) -> None:
+        if self._active and self._gate is not None:
+            order = self._gate.order
+            motion = self._gate.motion(_now_ms())
+            if motion is Motion.AT_REST and self._bypass:
+                # AT_REST promises that the robot stays at rest, which the gate cannot enforce now.
+                motion = Motion.UNKNOWN
+            self._holds.publish(String(data=self._fault()))
+            self._states.publish(
+                GateState(
+                    incarnation=order.incarnation,
+                    hold=order.hold,
+                    motion=int(motion),
+                    silence=self._silence,
+                )
+            )
+
+    def _follow_types(self) -> None:
+        known = self._velocities.mismatches
+        self._velocities.follow()
+        for mismatch in self._velocities.mismatches:
+            if mismatch not in known:
+                self.get_logger().error(f'velocities are lost: {mismatch}')
+
+
+def _speeds(twist: Twist) -> tuple[float, float]:
+    """Return the linear speed in m/s and the angular speed in rad/s."""
+    linear, angular = twist.linear, twist.angular
+    return math.hypot(linear.x, linear.y, linear.z), math.hypot(angular.x, angular.y, angular.z)
+
+
+def _now_ms() -> int:
+    return time.monotonic_ns() // 1_000_000
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run velocity_gate; returns the exit code."""
+    return program(VelocityGateNode, 'velocity_gate', __doc__, VELOCITY_GATE_PARAMETERS, arguments)
+
+
+if __name__ == '__main__':
+    sys.exit(main())

@@ -1,0 +1,129 @@
+"""
+Polls robots for their motion state; peers relay the questions and reports.
+
+A report's validity is measured from the *question* it answers, and does not exceed the time for
+which a robot that reports rest must stay at rest (`StopConfig`). A valid report is therefore still
+true, whatever its latency.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from swarm_consensus.features.stop.protocol.messages import Motion, MotionQuery, MotionReport
+
+
+class Survey:
+    """
+    The questions and reports known to one robot.
+
+    :param valid_ticks: how long an answer stays valid, measured from the question.
+    :ivar holds: latest reported reason, other than a stop, why each robot is held; '' if it is not.
+    """
+
+    def __init__(self, robot: str, incarnation: int, valid_ticks: int) -> None:
+        self._robot = robot
+        self._incarnation = incarnation
+        self._valid = valid_ticks
+        self._number = 0
+        # Send times of this robot's unexpired questions.
+        self._asked: dict[int, int] = {}
+        # Latest question from each peer, with its arrival time.
+        self._questions: dict[str, tuple[MotionQuery, int]] = {}
+        self._reports: dict[str, MotionReport] = {}
+        self.holds: dict[str, str] = {}
+        self._reported = 0
+        # Questions and reports waiting to be sent or relayed.
+        self._new_questions: dict[str, MotionQuery] = {}
+        self._new_reports: dict[str, MotionReport] = {}
+        self.must_answer = False
+
+    @property
+    def number(self) -> int:
+        """Return the number of the last question; 0 before the first."""
+        return self._number
+
+    @property
+    def has_new_reports(self) -> bool:
+        """Return whether there are peer reports to relay."""
+        return bool(self._new_reports)
+
+    @property
+    def has_new_questions(self) -> bool:
+        """Return whether there are questions to send or relay."""
+        return bool(self._new_questions)
+
+    def ask(self, now: int) -> int:
+        """Queue a question for all robots and return its number."""
+        self._asked = {n: at for n, at in self._asked.items() if now - at <= self._valid}
+        self._number += 1
+        self._asked[self._number] = now
+        question = MotionQuery(self._robot, self._incarnation, self._number)
+        self._new_questions[self._robot] = question
+        return self._number
+
+    def hear(
+        self,
+        questions: Collection[MotionQuery],
+        reports: Collection[MotionReport],
+        holds: Mapping[str, str],
+        members: Collection[str],
+        now: int,
+    ) -> None:
+        """Process received questions and reports, ignoring stale ones and non-members."""
+        for question in questions:
+            robot = question.robot
+            if robot == self._robot or robot not in members:
+                continue
+            known = self._questions.get(robot)
+            order = question.incarnation, question.number
+            if known is None or order > (known[0].incarnation, known[0].number):
+                self._questions[robot] = question, now
+                self._new_questions[robot] = question
+                self.must_answer = True
+        for report in reports:
+            robot = report.robot
+            if robot == self._robot or robot not in members:
+                continue
+            before = self._reports.get(robot)
+            order = report.incarnation, report.number
+            if before is None or order > (before.incarnation, before.number):
+                self._reports[robot] = self._new_reports[robot] = report
+                self.holds[robot] = holds.get(robot, '')
+
+    def report(self, motion: Motion, now: int) -> MotionReport:
+        """Create this robot's report in answer to all recent questions."""
+        self._reported += 1
+        answers = [each for each, at in self._questions.values() if now - at <= self._valid]
+        self.must_answer = False
+        return MotionReport(self._robot, self._incarnation, self._reported, motion, tuple(answers))
+
+    def take_questions(self) -> tuple[MotionQuery, ...]:
+        """Remove and return the questions to send or relay."""
+        taken, self._new_questions = self._new_questions, {}
+        return tuple(taken.values())
+
+    def take_reports(self) -> tuple[MotionReport, ...]:
+        """Remove and return the peer reports to relay."""
+        taken, self._new_reports = self._new_reports, {}
+        return tuple(taken.values())
+
+    def answered(self, robot: str) -> int:
+        """Return the number of the last question that a robot answered, or 0 if none."""
+        report = self._reports.get(robot)
+        for question in () if report is None else report.answers:
+            if (question.robot, question.incarnation) == (self._robot, self._incarnation):
+                return question.number
+        return 0
+
+    def motion(self, robot: str, since: int, now: int) -> Motion | None:
+        """
+        Return the motion state of another robot, or None if it is unknown.
+
+        :param since: lowest question number whose answer is accepted.
+        """
+        number = self.answered(robot)
+        asked_at = self._asked.get(number)
+        if number < since or asked_at is None or now - asked_at > self._valid:
+            return None
+        return self._reports[robot].motion

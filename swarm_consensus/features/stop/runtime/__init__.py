@@ -1,0 +1,1 @@
+"""Runtime behaviour of the fleet stop. Imports no ROS."""

@@ -1,0 +1,392 @@
+"""
+Fleet stop on one robot: local requests, peer messages and the velocity gate.
+
+A new stop goes to the gate and to the other robots first. It is written to the disk, which may be
+slow, in a later step; until then the robot does not report that it is at rest.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+
+from swarm_consensus.decision.replicated import EXPIRED
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.stop.messages import (
+    ButtonUpdate,
+    GateUpdate,
+    ReleaseRequest,
+    ReleaseResponse,
+    RobotMotion,
+    StopNotification,
+    StopRequest,
+    StopResponse,
+)
+from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, StopConfig
+from swarm_consensus.features.stop.protocol.gate import GateOrder
+from swarm_consensus.features.stop.protocol.messages import HELD, HoldNews, Motion, StopNews
+from swarm_consensus.features.stop.protocol.releases import (
+    ReleaseOutcome,
+    ReleaseStatus,
+    ReleaseStops,
+    StopReleases,
+)
+from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
+from swarm_consensus.features.stop.runtime.routes import StopRoutes
+from swarm_consensus.protocols.gossip.swim.messages import Ping
+from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import NEVER, Feature
+from swarm_consensus.runtime.formats import known_format
+from swarm_consensus.runtime.proposals import OperationKind
+from swarm_consensus.runtime.reach import NUMBER_BASE
+from swarm_consensus.runtime.wire import FORMATS
+from swarm_consensus.storage.errors import StorageFull
+from swarm_consensus.transport.frame import DIRECT_FORMAT
+from swarm_consensus.transport.guard import Receipt
+
+# How long a motion report is valid, and how long a robot stays at rest after reporting rest.
+VALID_NS = SECOND
+GRACE_NS = 3 * SECOND // 2
+ASK_NS = SECOND // 5
+REPEAT_NS_MAX = SECOND
+LISTEN_NS = 3 * SECOND
+GATE_NS = SECOND // 2
+# After PING_AFTER_NS without the leader, a robot in a large swarm pings the voters every PING_NS.
+PING_AFTER_NS, PING_NS = SECOND // 4, SECOND // 10
+# Number of request ids kept for deduplication.
+REQUESTS_MAX = 256
+
+_MAJORITY_HEARD = (
+    'this robot hears a majority of the swarm, which can release the stop for all: release it '
+    'without `alone`'
+)
+_GUEST = (
+    'a guest, which the others do not ask: ask it directly, as `swarm stop` does, or let it into '
+    'the log'
+)
+_REASONS = {
+    None: 'not heard since it was asked',
+    Motion.AT_REST: '',
+    Motion.STOPPING: '',
+    Motion.UNKNOWN: 'stopped, but no velocity_gate with odometry says whether it moves',
+    Motion.RELEASED: 'no stop holds there: all that it knew were released',
+}
+
+RELEASE = OperationKind(
+    lambda request_id, stops, acked, base: ReleaseStops(request_id, acked, base, stops),
+    ReleaseResponse,
+    ReleaseOutcome,
+    ReleaseStatus.DONE,
+    {ReleaseStatus.SESSION_EXPIRED: EXPIRED},
+)
+
+
+class StopFeature(Feature):
+    """Runtime feature for the fleet stop."""
+
+    requests = (ReleaseRequest,)
+    requests_at_boot = (StopRequest, GateUpdate, ButtonUpdate)
+    messages = (StopNews, HoldNews)
+    replicated = StopReleases
+    needs_disk = False
+
+    def __init__(self, core: Core) -> None:
+        self._config = config = core.config
+        self._incarnation = core.incarnation
+        self._raft = core.raft
+        self._state = core.state
+        self._peers = core.members
+        self._sender = core.sender
+        self._storage = core.storage
+        self._proposals = core.proposals
+
+        def ticks(time_ns: int) -> int:
+            return max(1, time_ns // config.tick_ns)
+
+        settings = StopConfig(
+            robot=config.robot,
+            incarnation=core.incarnation,
+            valid_ticks=ticks(VALID_NS),
+            grace_ticks=ticks(GRACE_NS),
+            ask_ticks=ticks(ASK_NS),
+            repeat_ticks_max=ticks(REPEAT_NS_MAX),
+            listen_ticks=ticks(LISTEN_NS),
+            gate_ticks=ticks(GATE_NS),
+        )
+        self._interlock = interlock = core.interlock
+        self.fleet = FleetStop(settings, kept_stops(core.records), lambda: interlock.busy())
+        interlock.may_start = self._step_may_start
+        # Deadline and lowest accepted question number of each request; status queries use 0 and
+        # accept any valid answer.
+        self._waiting: dict[int, tuple[int, int]] = {}
+        self._requests: dict[str, None] = {}
+        self._released = 0
+        self._told: StopNotification | None = None
+        self._disk_full = False
+        self._new_stop = False
+        self._routes = StopRoutes(config.robot)
+        self._ping_ns = 0
+
+    # -- local requests and the gate ---------------------------------------------------------------
+
+    def handle(
+        self,
+        request: StopRequest | ReleaseRequest | GateUpdate | ButtonUpdate,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Process a request; a stop takes effect immediately."""
+        self._catch_up(now_ns)
+        if isinstance(request, GateUpdate):
+            ours = request.incarnation == self._incarnation
+            # Contact with a majority is lost briefly on every leader change.
+            silence = request.silence_ns and max(1, request.silence_ns // self._config.tick_ns)
+            self.fleet.gate(request.hold if ours else 0, request.motion, silence, request.fault)
+            self._told = None
+        elif isinstance(request, ButtonUpdate):
+            self.fleet.await_button(request.awaited)
+        elif isinstance(request, StopRequest):
+            if request.stop and not self._is_repeated(request.request_id):
+                stop = self.fleet.stop()
+                self._announce(f'all robots are to stop: {stop.name}', outputs)
+            first = self.fleet.ask()
+            since = first if request.stop else 0
+            self._waiting[request.key] = now_ns + request.timeout_ns, since
+            self.fleet.asking = True
+        else:
+            self._release(request, now_ns, outputs)
+        self._tell(outputs)
+
+    def _step_may_start(self, now_ns: int) -> bool:
+        self._catch_up(now_ns)
+        return self.fleet.permits_step(ask=self._state.format >= PAUSE_FORMAT)
+
+    def _is_repeated(self, request_id: str) -> bool:
+        if not request_id:
+            return False
+        repeated = request_id in self._requests
+        self._requests[request_id] = None
+        while len(self._requests) > REQUESTS_MAX:
+            del self._requests[next(iter(self._requests))]
+        return repeated
+
+    def _release(self, request: ReleaseRequest, now_ns: int, outputs: list[Output]) -> None:
+        key = request.key
+        stops = request.operation or self.fleet.stops
+        if request.alone:
+            if self._majority_silence_ns(now_ns) <= GATE_NS and self._shared:
+                outputs.append(ReleaseResponse(key, Status.REFUSED, _MAJORITY_HEARD))
+                return
+            released = ReleaseOutcome(ReleaseStatus.DONE, stops)
+            self.fleet.release_alone(stops)
+            outputs.append(Notice('somebody has released this robot alone', warning=True))
+            outputs.append(ReleaseResponse(key, Status.DECIDED, '', released))
+            return
+        if not stops:
+            nothing = ReleaseOutcome(ReleaseStatus.DONE)
+            outputs.append(ReleaseResponse(key, Status.DECIDED, 'no stop holds', nothing))
+            return
+        self._proposals.request(RELEASE, replace(request, operation=stops), now_ns, outputs)
+
+    def expire(self, now_ns: int, outputs: list[Output]) -> None:
+        """Answer the expired requests with the states known so far."""
+        for key, (deadline_ns, since) in tuple(self._waiting.items()):
+            if deadline_ns <= now_ns:
+                self._answer(key, self._robots(since), outputs)
+
+    def _answer(self, key: int, robots: tuple[RobotMotion, ...], outputs: list[Output]) -> None:
+        del self._waiting[key]
+        self.fleet.asking = bool(self._waiting)
+        outputs.append(StopResponse(key, self.fleet.stops, robots))
+
+    def _robots(self, since: int) -> tuple[RobotMotion, ...]:
+        """Return all robots' motion states, from answers to question `since` or later."""
+        found = []
+        guests = self._guests
+        for robot in sorted({*self._members, *guests}):
+            if robot == self._config.robot:
+                motion: Motion | None = self.fleet.motion
+            else:
+                motion = None if robot in guests else self.fleet.motion_of(robot, since)
+            reason = _GUEST if motion is None and robot in guests else _REASONS[motion]
+            if motion is not None:
+                reason = self.fleet.hold_of(robot) or reason
+            found.append(RobotMotion(robot, motion, reason))
+        return tuple(found)
+
+    @property
+    def _guests(self) -> Collection[str]:
+        """Return the robots that are not log members but may still be moving."""
+        if not self._config.open_membership:
+            return ()
+        heard = {robot for robot, _, _ in self._peers.heard_since(-1)} - self._peers.left
+        if self._peers.direct:
+            heard |= self._peers.certain | self._peers.suspects
+        return (heard | {self._config.robot}) - set(self._members)
+
+    @property
+    def _members(self) -> Collection[str]:
+        return {*self._config.robots, *self._raft.membership.robots}
+
+    def _majority_silence_ns(self, now_ns: int) -> int:
+        """Return the time since the last contact with a majority, direct or via the leader."""
+        status = self._raft.status()
+        voters = status.membership.voters
+        missing = len(voters) // 2 + 1 - (self._config.robot in voters)
+        if not missing:
+            return 0
+        others = [self._peers.silence(robot, now_ns)[0] for robot in voters]
+        heard = sorted(silence for silence in others if silence >= 0)
+        silence_ns = heard[missing - 1] if len(heard) >= missing else NEVER
+        if status.has_quorum and status.leader != self._config.robot:
+            by_leader, _ = self._peers.silence(status.leader, now_ns)
+            silence_ns = min(silence_ns, by_leader if by_leader >= 0 else NEVER)
+        return silence_ns
+
+    @property
+    def _shared(self) -> bool:
+        """Return whether all robots support stops."""
+        return self._state.format >= FORMATS[StopNews]
+
+    # -- peers -------------------------------------------------------------------------------------
+
+    def receive(
+        self,
+        receipt: Receipt[object],
+        message: StopNews | HoldNews,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Process a peer's stop message."""
+        self._catch_up(now_ns)
+        known = self.fleet.stops
+        news = message.news if isinstance(message, HoldNews) else message
+        members = self._members
+        self._routes.heard(receipt.sender, news, receipt.direct, members)
+        self.fleet.receive(message, members)
+        for stop in self.fleet.stops if self.fleet.unkept else ():
+            if stop not in known:
+                self._announce(f'this robot stops: {stop.name}', outputs)
+        self._tell(outputs)
+
+    def _announce(self, text: str, outputs: list[Output]) -> None:
+        outputs.append(Notice(text, warning=True))
+        # Older formats write in the same step, so that their recordings replay unchanged.
+        self._new_stop = known_format(self._config) >= DIRECT_FORMAT
+
+    def look_around(self) -> None:
+        """Resend the active stops because a robot has reconnected."""
+        self.fleet.look_around()
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """Advance the clock by all ticks, ignoring `ticks_max`, since answers must expire."""
+        self.fleet.pass_time(ticks)
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Check whether this robot is still in contact with a majority."""
+        if not self._quiet:
+            self._look_at_majority(now_ns)
+
+    @property
+    def _quiet(self) -> bool:
+        """Return whether the state is independent of time and of other robots."""
+        if not self.fleet.quiet:
+            return False
+        # After reporting a hold, we must also report its end. An order for a gate must be withdrawn
+        # once that gate is gone.
+        told = self._told
+        return told is None or not (told.order.held or told.order.incarnation)
+
+    def _catch_up(self, now_ns: int) -> None:
+        """Run the majority check skipped while quiet; otherwise the robot counts as held."""
+        if self._quiet:
+            self._look_at_majority(now_ns)
+
+    def _look_at_majority(self, now_ns: int) -> None:
+        silence_ns = self._majority_silence_ns(now_ns)
+        voters = self._raft.status().membership.voters
+        self.fleet.look_at_majority(silence_ns // self._config.tick_ns, self._shared, voters)
+        if silence_ns > PING_AFTER_NS and self._sender.overlay.large and now_ns >= self._ping_ns:
+            # Otherwise the whole fleet would halt during each election.
+            self._ping_ns = now_ns + (PING_NS if silence_ns < LISTEN_NS else GATE_NS)
+            if others := tuple(each for each in voters if each != self._config.robot):
+                self._sender.offer(Ping(NUMBER_BASE), others)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Apply releases, send updates to the peers and persist the stops."""
+        fleet = self.fleet
+        new_stop, self._new_stop = self._new_stop, False
+        releases = self._state.of(StopReleases)
+        if releases.changes != self._released:
+            self._released = releases.changes
+            for stop in fleet.end(releases.ended):
+                outputs.append(Notice(f'the stop {stop.name} was released'))
+        elif not (fleet.talks or ticked and not self._quiet):
+            return
+        for key, (_, since) in tuple(self._waiting.items()):
+            robots = self._robots(since)
+            wanted = (Motion.AT_REST,) if since else tuple(Motion)
+            # Guests never answer, so do not wait for them.
+            if all(each.motion in wanted or each.reason == _GUEST for each in robots):
+                self._answer(key, robots, outputs)
+        if (fleet.talks or ticked) and self._shared:
+            if ticked and fleet.unkept and not new_stop:
+                self._keep(outputs)
+            news = fleet.take_news(ticked)
+            if news is not None:
+                self._send(news)
+        self._tell(outputs)
+
+    def _send(self, news: StopNews) -> None:
+        parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
+        if neighbours := self._sender.overlay.audience:
+            parts = self._routes.split(
+                news,
+                neighbours,
+                self._raft.membership.voters,
+                asking=self.fleet.asking,
+                leader=self._raft.leader if self._raft.has_quorum else '',
+            )
+        holds_known = self._state.format >= FORMATS[HoldNews]
+        for part, to in parts:
+            self._sender.offer(self.fleet.with_holds(part) if holds_known else part, to)
+
+    def _keep(self, outputs: list[Output]) -> None:
+        try:
+            self._storage.write_records((stops_record(self.fleet.stops),))
+        except StorageFull as error:
+            if not self._disk_full:
+                text = f'the stop holds, but not through a reboot of this robot: {error}'
+                outputs.append(Notice(text, warning=True))
+            self._disk_full = True
+            return
+        self._disk_full = self.fleet.unkept = False
+
+    def _tell(self, outputs: list[Output]) -> None:
+        """Notify the gate whether the robot may move, on a change or on request."""
+        fleet = self.fleet
+        stopped = fleet.reason if fleet.bound else ''
+        if stopped != self._interlock.stopped:
+            self._interlock.stopped = stopped
+            self._interlock.on_change(outputs)
+        # Without a reporting gate the majority is not tracked, so a gate that starts later must not
+        # open on this stale order.
+        incarnation = self._incarnation if fleet.gated else 0
+        order = GateOrder(fleet.held, incarnation, fleet.hold)
+        told = self._told
+        reason = fleet.reason if order.held else ''
+        if told is not None and told.order == order and told.stops == fleet.stops:
+            # Recordings of earlier releases have no notification for other changes of the reason.
+            if reason == told.reason or not reason.startswith(HELD):
+                return
+        self._told = StopNotification(order, fleet.stops, reason)
+        outputs.append(self._told)
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a timer may be due."""
+        return 1 if self._waiting else self.fleet.idle_ticks()

@@ -1,0 +1,42 @@
+"""Persists a robot's active stops in one record, alongside the agreement records."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Annotated
+
+from swarm_consensus.features.stop.protocol.messages import STOPS_MAX, Stop
+from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.protocols.bounds import Bounds
+from swarm_consensus.protocols.values import value
+from swarm_consensus.transport.codec import Codec
+
+STOPS_KEY = 'stops'
+
+
+@value
+class KeptStops:
+    """All stops active on this robot."""
+
+    stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
+
+
+# Persistent format: never change the number, fields or meaning of a kind.
+_STOPS: Codec[KeptStops] = Codec({1: KeptStops})
+
+
+def stops_record(stops: tuple[Stop, ...]) -> Record:
+    """Return the record that persists the stops."""
+    return Record(STOPS_KEY, _STOPS.encode(KeptStops(stops)) if stops else None)
+
+
+def kept_stops(records: Iterable[Record]) -> tuple[Stop, ...]:
+    """
+    Return the stops that were active when the robot shut down.
+
+    :raises MalformedError: if the record is malformed.
+    """
+    for record in records:
+        if record.key == STOPS_KEY and record.data is not None:
+            return _STOPS.decode(record.data).stops
+    return ()

@@ -1,0 +1,184 @@
+"""All robots stop by a service, a button and the command line, and go on when they are released."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+import math
+import sys
+import time
+
+from geometry_msgs.msg import Twist, TwistStamped
+from nav_msgs.msg import Odometry
+import pytest
+import rclpy
+from std_msgs.msg import Bool
+from swarm_testing.commands import swarm as run_swarm
+from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
+
+from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
+from swarm_consensus.features.stop.node.velocity_gate import STAMPED
+from swarm_consensus.runtime.formats import NEWEST_FORMAT
+
+
+@pytest.fixture
+def swarm(processes):
+    robots = RobotProcesses(processes, 3)
+    robots.start_all()
+    for robot in robots.names:
+        robots[robot].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+    return robots
+
+
+def swarm_stop(*words: str) -> tuple[int, str, str]:
+    """Run `swarm stop`; returns exit code, output and errors."""
+    return run_swarm('stop', *words)
+
+
+@contextmanager
+def ros() -> Iterator[None]:
+    """What rclpy.init() gives from Kilted on."""
+    rclpy.init()
+    try:
+        yield
+    finally:
+        rclpy.shutdown()
+
+
+def press(robot: str) -> None:
+    """Press a button at a robot until it stops."""
+    with ros():
+        node = rclpy.create_node('button')
+        button = node.create_publisher(Bool, f'/{robot}/stop_button', 10)
+        while not button.get_subscription_count():
+            rclpy.spin_once(node, timeout_sec=0.05)
+        button.publish(Bool(data=True))
+        assert button.wait_for_all_acked(rclpy.duration.Duration(seconds=WAIT_S))
+
+
+def test_stops_by_all_ways_and_their_release(swarm):
+    async def by_client():
+        async with SwarmClient.connect('robot_1') as client:
+            free = await client.fleet.motion(timeout=WAIT_S)
+            stopped = await client.fleet.stop(timeout=5.0)
+            # What a robot said counts for a second, and a busy machine may hold up one of them.
+            end = time.monotonic() + WAIT_S
+            while {each.motion for each in stopped.robots} != {Motion.UNKNOWN}:
+                assert time.monotonic() < end, stopped
+                stopped = await client.fleet.motion(timeout=1.0)
+            bad = await client.fleet.release(['no stop'])
+            released = await client.fleet.release(stopped.stops, timeout=WAIT_S)
+            return free, stopped, bad, released
+
+    free, stopped, bad, released = asyncio.run(by_client())
+    assert {each.robot: each.motion for each in free.robots} == dict.fromkeys(
+        swarm.names, Motion.RELEASED
+    )
+    # They have the stop, and nothing says whether they move.
+    assert not stopped.at_rest and len(stopped.stops) == 1
+    assert bad.status is Status.REFUSED and "'no stop' is not the name of a stop" in bad.reason
+    assert released.status is Status.DECIDED and released.stops == stopped.stops
+
+    press('robot_2')
+    swarm['robot_3'].wait_for_output('this robot stops: robot_2:')
+    swarm.kill(['robot_1'])
+    end = time.monotonic() + WAIT_S
+    out = ''
+    while not ('robot_1          NOT HEARD' in out and 'stops in force: robot_2:' in out):
+        assert time.monotonic() < end, out
+        code, out, _ = swarm_stop('--look', '--robot', 'robot_3', '--timeout', '5')
+        assert code == 1
+    code, out, error = swarm_stop('--release', '--timeout', str(WAIT_S))
+    assert (code, error) == (0, '') and out.startswith('released: robot_2:')
+
+
+class Base:
+    """A controller that always drives, and a base that moves as the gate lets it."""
+
+    def __init__(self, robot: str) -> None:
+        self._kind = kind = TwistStamped if STAMPED else Twist
+        self._node = node = rclpy.create_node('base')
+        self._controller = node.create_publisher(kind, f'/{robot}/cmd_vel_in', 1)
+        self._odometry = node.create_publisher(Odometry, f'/{robot}/odom', 1)
+        node.create_subscription(kind, f'/{robot}/cmd_vel', self._drive, 1)
+        node.create_timer(0.05, self._tick)
+        self.wanted = 0.5
+        self.speed = math.nan
+
+    def _drive(self, message: Twist | TwistStamped) -> None:
+        self.speed = (message.twist if STAMPED else message).linear.x
+
+    def _tick(self) -> None:
+        message = self._kind()
+        (message.twist if STAMPED else message).linear.x = self.wanted
+        self._controller.publish(message)
+        odometry = Odometry()
+        odometry.twist.twist.linear.x = self.speed
+        self._odometry.publish(odometry)
+
+    def run_until(self, done: Callable[[], bool], timeout: float = WAIT_S) -> None:
+        until = time.monotonic() + timeout
+        while not done():
+            assert time.monotonic() < until, f'the speed is {self.speed}'
+            rclpy.spin_once(self._node, timeout_sec=0.05)
+
+    def intrude(self, robot: str) -> Callable[[], object]:
+        """Publish behind the gate; returns what ends that."""
+        publisher = self._node.create_publisher(self._kind, f'/{robot}/cmd_vel', 1)
+        return lambda: self._node.destroy_publisher(publisher)
+
+
+def test_the_gate_holds_the_base(processes):
+    robots = RobotProcesses(processes, 1)
+    robots.start_all()
+    command = [
+        sys.executable,
+        '-m',
+        'swarm_consensus.features.stop.node.velocity_gate',
+        '--ros-args',
+    ]
+    gate = processes.start([*command, '-r', '__ns:=/robot_1'], 'gate')
+
+    async def ask(stop: bool) -> FleetMotion | None:
+        async with SwarmClient.connect('robot_1') as client:
+            if stop:
+                return await client.fleet.stop(timeout=WAIT_S)
+            assert (await client.fleet.release(timeout=WAIT_S)).status is Status.DECIDED
+            return None
+
+    with ros():
+        base = Base('robot_1')
+
+        def asked(stop: bool) -> FleetMotion | None:
+            """Ask while the base goes on."""
+            with ThreadPoolExecutor(1) as pool:
+                answer = pool.submit(asyncio.run, ask(stop))
+                base.run_until(answer.done)
+                return answer.result()
+
+        base.run_until(lambda: base.speed == 0.0)
+        base.run_until(lambda: base.speed == 0.5)
+        robots['robot_1'].wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+        stopped = asked(stop=True)
+        assert stopped is not None and stopped.at_rest and base.speed == 0.0
+        asked(stop=False)
+        base.run_until(lambda: base.speed == 0.5)
+
+        base.wanted = math.nan
+        base.run_until(lambda: base.speed == 0.0)
+        gate.wait_for_output('velocity that is no number')
+        base.wanted = 0.5
+        base.run_until(lambda: base.speed == 0.5)
+
+        end = base.intrude('robot_1')
+        base.run_until(lambda: base.speed == 0.0)
+        gate.wait_for_output('/base also publishes on /robot_1/cmd_vel')
+        end()
+        base.run_until(lambda: base.speed == 0.5)
+
+        robots.kill(['robot_1'])
+        base.run_until(lambda: base.speed == 0.0)
+        gate.wait_for_output('consensus_node has been silent')

@@ -1,0 +1,133 @@
+"""The gate and the stop button over DDS, with peers of each type and QoS."""
+
+from __future__ import annotations
+
+import sys
+
+from geometry_msgs.msg import Twist, TwistStamped
+from nav_msgs.msg import Odometry
+import pytest
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from std_msgs.msg import Bool, String
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
+
+from swarm_consensus.features.stop.node.velocity_topics import twist_of
+from swarm_consensus.live.listener import Listener
+from swarm_consensus.msg import GateState, RobotMotion, StopState, WorkerState
+from swarm_consensus.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.srv import ReleaseStop
+
+LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
+BEST_EFFORT = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
+
+
+@pytest.fixture
+def robot(processes):
+    with NodeProbe('/robot_1') as probe:
+        yield probe
+
+
+def start_gate(processes, *arguments: str):
+    command = [
+        sys.executable,
+        '-m',
+        'swarm_consensus.features.stop.node.velocity_gate',
+        '--ros-args',
+    ]
+    return processes.start([*command, '-r', '__ns:=/robot_1', *arguments], 'gate')
+
+
+def release(robot: NodeProbe, state: StopState) -> None:
+    request = ReleaseStop.Request(stops=state.stops, timeout=WAIT_S)
+    robot.call(ReleaseStop, 'release_stop', request, again=True)
+
+
+@pytest.mark.parametrize(('sent', 'taken'), [(Twist, TwistStamped), (TwistStamped, Twist)])
+def test_the_gate_converts_between_controller_and_base(processes, robot, sent, taken):
+    """The input is remapped to the default name of the output, which must not be remapped again."""
+    start_gate(processes, '-p', 'silence:=0.0', '-r', 'cmd_vel_in:=cmd_vel', '-r', 'cmd_vel:=base')
+    robot.publisher(StopState, 'stop_state', LATCHED).publish(StopState(incarnation=1))
+    controller, base = robot.publisher(sent, 'cmd_vel'), robot.collect(taken, 'base')
+    message = sent()
+    twist_of(message).linear.x = 0.5
+    robot.wait_for(lambda: controller.publish(message) or base and twist_of(base[-1]).linear.x)
+    assert taken is Twist or base[-1].header.stamp.sec
+
+
+def test_the_gate_reads_the_pose_and_promises_no_rest_with_a_bypass(processes, robot):
+    start_gate(processes)
+    states, odometry = robot.collect(GateState, 'gate_state'), robot.publisher(Odometry, 'odom')
+    message = Odometry()
+
+    def reports(motion: int, step_m: float = 0.0) -> bool:
+        message.pose.pose.position.x += step_m
+        odometry.publish(message)
+        return [each.motion for each in states[-5:]] == [motion] * 5
+
+    robot.wait_for(lambda: reports(RobotMotion.AT_REST))
+    robot.wait_for(lambda: reports(RobotMotion.STOPPING, 0.1))
+    robot.publisher(Twist, 'cmd_vel')
+    robot.wait_for(lambda: reports(RobotMotion.UNKNOWN))
+
+
+def test_each_fault_of_the_wiring_reaches_the_worker_and_the_views(processes, robot):
+    RobotProcesses(processes, 1).start_all()
+    start_gate(processes, '-p', 'message:=twist')
+    states = robot.collect(StopState, 'stop_state', LATCHED)
+    faults = {
+        'also publishes on /robot_1/cmd_vel': lambda peer: peer.publisher(Twist, 'cmd_vel'),
+        'as geometry_msgs/msg/TwistStamped': lambda peer: peer.collect(TwistStamped, 'cmd_vel'),
+        'with incompatible QoS': lambda peer: peer.collect(Twist, 'cmd_vel', LATCHED),
+        'as std_msgs/msg/String': lambda peer: peer.publisher(String, 'cmd_vel_in'),
+    }
+    with Listener() as listener:
+        for text, cause in faults.items():
+            with NodeProbe('/robot_1', 'peer') as peer:
+                cause(peer)
+                robot.wait_for(lambda text=text: states and text in states[-1].reason)
+                assert states[-1].held
+                robot.wait_for(lambda text=text: text in ''.join(listener.look().alarms))
+            robot.wait_for(lambda: not (states[-1].held or listener.look().alarms))
+
+
+def test_a_latched_button_holds_from_the_start_until_it_is_let_go(processes, robot):
+    button = robot.publisher(Bool, 'stop_button', LATCHED)
+    button.publish(Bool(data=True))
+    # A second publisher of a weaker QoS must not hide the latched value.
+    other = robot.publisher(Bool, 'stop_button', BEST_EFFORT)
+    states = robot.collect(StopState, 'stop_state', LATCHED)
+    node = RobotProcesses(processes, 1).start('robot_1')
+    node.wait_for_output(f'all robots know format {NEWEST_FORMAT}')
+    first = robot.wait_for(lambda: states and states[-1].stops and states[-1])
+    states.clear()
+    release(robot, first)
+    robot.wait_for(lambda: states and states[-1].stops != first.stops)
+    assert all(state.held and state.stops for state in states)
+    button.publish(Bool(data=False))
+    robot.wait_for(lambda: release(robot, states[-1]) or not states[-1].stops)
+    robot.wait_for(lambda: other.publish(Bool(data=True)) or states[-1].stops)
+
+
+def test_a_worker_may_publish_with_best_effort(processes, robot):
+    RobotProcesses(processes, 1).start_all()
+    robot.wait_for_subscriber(robot.publisher(WorkerState, 'worker', BEST_EFFORT))
+
+
+def test_the_silence_of_a_button_with_a_timeout_is_a_stop(processes, robot):
+    states = robot.collect(StopState, 'stop_state', LATCHED)
+    node = RobotProcesses(processes, 1, {'stop_button_timeout': 0.5}).start('robot_1')
+    robot.wait_for(lambda: states and states[-1].held)
+    button = robot.publisher(Bool, 'stop_button')
+
+    def may_move() -> bool:
+        button.publish(Bool(data=False))
+        if states[-1].stops:
+            # A busy machine has delayed the button.
+            release(robot, states[-1])
+        return not states[-1].held
+
+    robot.wait_for(may_move)
+    robot.wait_for(lambda: states[-1].stops)
+    node.wait_for_output('stop_button has been silent for 0.5 s')

@@ -1,0 +1,71 @@
+"""What `swarm stop` does with several robots, on a swarm that is made up."""
+
+from __future__ import annotations
+
+import argparse
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarm_consensus.client import (
+    FleetMotion,
+    Motion,
+    ReleasedStops,
+    RobotMotion,
+    Status,
+    SwarmClient,
+)
+from swarm_consensus.features.stop import cli as stop
+
+
+class MadeUp:
+    """Its robots know the same stops; somebody presses a button during the first release."""
+
+    def __init__(self, late: int) -> None:
+        self.stops = {'r1:5#1'}
+        self.pressed = False
+        # How many questions are answered too late.
+        self.late = late
+
+    async def motion(self, *, timeout: float) -> FleetMotion:
+        if self.late:
+            self.late -= 1
+            return FleetMotion(False, f'no answer within {timeout:g} s')
+        return FleetMotion(False, stops=tuple(self.stops))
+
+    async def release(self, stops: Any = (), *, alone: bool, timeout: float) -> ReleasedStops:
+        released = set(stops) or set(self.stops)
+        self.stops -= released
+        if not self.pressed:
+            self.pressed = True
+            self.stops.add('r2:5#1')
+        return ReleasedStops(Status.DECIDED, '', tuple(released))
+
+    async def __aenter__(self) -> Any:
+        return SimpleNamespace(fleet=self)
+
+    async def __aexit__(self, *error: object) -> None:
+        pass
+
+
+@pytest.mark.parametrize('late', [0, 3])
+def test_a_release_leaves_a_stop_that_is_called_meanwhile(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], late: int
+) -> None:
+    """Also where no robot says in time which stops hold, when it is asked first."""
+    made_up = MadeUp(late)
+    monkeypatch.setattr(SwarmClient, 'connect', lambda robot: made_up)
+    parser = argparse.ArgumentParser()
+    stop.add_arguments(parser)
+    assert stop.run(parser.parse_args(['--release', '--robot', 'r1', 'r2', 'r3'])) == 0
+    assert capsys.readouterr().out == 'released: r1:5#1\n'
+    assert made_up.stops == {'r2:5#1'}
+
+
+def test_a_hold_is_printed_although_only_the_held_robot_knows_of_it() -> None:
+    answers = [
+        FleetMotion(False, robots=(RobotMotion('r2', Motion.RELEASED, reason),))
+        for reason in ('no stop holds', 'held by velocity_gate: bypass', 'no stop holds')
+    ]
+    assert stop.report(answers)[0][0].endswith('held by velocity_gate: bypass')

@@ -1,0 +1,28 @@
+"""When a stop button demands that a stop holds."""
+
+from __future__ import annotations
+
+from swarm_consensus.features.stop.protocol.button import FIRST_MESSAGE_S, PRESSED, StopButton
+
+
+def test_a_press_is_a_single_event_unless_it_is_latched() -> None:
+    button = StopButton(0.0)
+    assert not button.awaited
+    button.receive(True)
+    button.pass_time(1000.0)
+    assert not button.demand(False) and button.demand(True) == PRESSED
+
+
+def test_a_button_with_a_timeout_must_keep_publishing_false() -> None:
+    button = StopButton(0.5)
+    button.pass_time(FIRST_MESSAGE_S)
+    assert button.awaited and not button.demand(False)
+    button.pass_time(0.1)
+    assert 'silent for 10 s' in button.demand(False)
+    button.receive(False)
+    button.pass_time(0.5)
+    assert not button.demand(False)
+    button.pass_time(0.1)
+    assert 'silent for 0.5 s' in button.demand(False)
+    button.receive(True)
+    assert button.demand(False) == PRESSED

@@ -1,0 +1,25 @@
+"""What the log remembers of released stops: the last ones, and the same after a snapshot."""
+
+from __future__ import annotations
+
+from swarm_consensus.features.stop.protocol import releases as stop_releases
+from swarm_consensus.features.stop.protocol.messages import Stop
+from swarm_consensus.features.stop.protocol.releases import ReleaseStops, StopReleases
+
+
+def release(state: StopReleases, *stops: Stop) -> None:
+    state.apply(1, 0, ReleaseStops('id', 0, 0, stops))
+
+
+def test_the_latest_releases_are_remembered_whether_by_log_or_snapshot(monkeypatch) -> None:
+    monkeypatch.setattr(stop_releases, 'ENDED_MAX', 3)
+    state = StopReleases()
+    release(state, Stop('c', 1, 1), Stop('a', 1, 1), Stop('b', 1, 1))
+    release(state, Stop('c', 1, 2))
+    image = state.to_image()
+    assert image is not None
+    again = StopReleases.restored(image, 2)
+    for each in (state, again):
+        release(each, Stop('d', 1, 1))
+        assert dict(each.ended) == {'b': (1, 1), 'c': (1, 2), 'd': (1, 1)}
+    assert state.to_image() == again.to_image()

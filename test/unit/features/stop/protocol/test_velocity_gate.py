@@ -1,0 +1,45 @@
+"""The gate is shut until it is told otherwise, and says that the robot is at rest only if it is."""
+
+from __future__ import annotations
+
+import math
+
+from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
+from swarm_consensus.features.stop.protocol.messages import Motion
+
+FREE, HELD = GateOrder(False, 1, 1), GateOrder(True, 1, 2)
+
+
+def test_it_opens_on_an_order_and_shuts_on_a_stop_or_on_silence() -> None:
+    gate = VelocityGate(1000, 0.01, 0.01)
+    assert not gate.is_open(0)
+    gate.obey(FREE, 0)
+    assert gate.is_open(1000) and not gate.is_open(1001)
+    gate.obey(HELD, 1100)
+    assert not gate.is_open(1100)
+    alone = VelocityGate(0, 0.01, 0.01)
+    assert not alone.is_open(0)
+    alone.obey(FREE, 0)
+    assert alone.is_open(10**9)
+
+
+def test_it_does_not_open_by_what_was_said_while_no_gate_was_there() -> None:
+    gate = VelocityGate(1000, 0.01, 0.01)
+    gate.obey(GateOrder(False, 0, 1), 0)
+    assert not gate.is_open(0)
+
+
+def test_a_robot_is_at_rest_when_it_has_been_slow_for_a_while_under_this_order() -> None:
+    gate = VelocityGate(1000, 0.01, 0.01)
+    assert gate.motion(0) is Motion.UNKNOWN
+    for now_ms in range(0, 500, 50):
+        gate.measure(0.0, 0.0, now_ms)
+    assert gate.motion(450) is Motion.AT_REST
+    gate.obey(HELD, 460)
+    assert gate.motion(460) is Motion.STOPPING
+    for now_ms in range(500, 1000, 50):
+        gate.measure(0.0, 0.0, now_ms)
+    assert gate.motion(950) is Motion.AT_REST
+    gate.measure(math.nan, 0.0, 1000)
+    assert gate.motion(1000) is Motion.STOPPING
+    assert gate.motion(2000) is Motion.UNKNOWN

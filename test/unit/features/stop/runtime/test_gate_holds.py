@@ -1,0 +1,106 @@
+"""The holds that a gate decides alone reach the worker and the other robots, and end again."""
+
+from __future__ import annotations
+
+import math
+
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.features.stop.messages import (
+    ButtonUpdate,
+    GateUpdate,
+    StopNotification,
+    StopRequest,
+    StopResponse,
+)
+from swarm_consensus.features.stop.protocol.gate import VelocityGate
+from swarm_consensus.runtime.config import MILLISECOND, SECOND
+
+
+class GatedSwarm:
+    """Three robots; r1 has a real gate, in a closed loop with its runtime."""
+
+    def __init__(self, **changes: object) -> None:
+        self.swarm = Swarm(3, **changes)
+        self.swarm.elect()
+        self.gate = VelocityGate(1000, 0.01, 0.01)
+        self.fault = ''
+        self.run(10.0)
+
+    @property
+    def now_ms(self) -> int:
+        return self.swarm.world.now_ns // MILLISECOND
+
+    @property
+    def state(self) -> StopNotification:
+        return self.swarm.outputs('r1', StopNotification)[-1]
+
+    def run(self, seconds: float, deaf: bool = False) -> None:
+        for _ in range(round(seconds * 10)):
+            order, motion = self.gate.order, self.gate.motion(self.now_ms)
+            fault = self.fault or self.gate.fault(self.now_ms)
+            update = GateUpdate(order.incarnation, order.hold, motion, SECOND, fault)
+            self.swarm.world.put('r1', update)
+            self.swarm.run(0.1)
+            if not deaf:
+                self.gate.obey(self.state.order, self.now_ms)
+
+    def reason_at(self, robot: str) -> str:
+        """Return what a robot says of r1."""
+        self.run(1.1)
+        self.swarm.world.put(robot, StopRequest(1, False, SECOND // 2))
+        self.run(0.6)
+        return self.swarm.outputs(robot, StopResponse)[-1].robots[0].reason
+
+
+def test_a_hold_is_relayed_and_ends_with_its_cause() -> None:
+    gated = GatedSwarm()
+    gated.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])
+    gated.fault = 'bypass' * 100
+    assert gated.reason_at('r3').startswith('held by velocity_gate: bypass')
+    assert gated.state.order.held and not gated.state.stops
+    gated.fault = ''
+    assert gated.reason_at('r3').startswith('no stop holds')
+    assert gated.gate.is_open(gated.now_ms)
+
+
+def test_with_an_older_format_a_held_robot_still_answers() -> None:
+    gated = GatedSwarm(format_max=12)
+    gated.fault = 'bypass'
+    assert gated.reason_at('r2').startswith('no stop holds')
+    assert gated.reason_at('r1') == 'held by velocity_gate: bypass'
+
+
+def test_the_hold_for_an_invalid_velocity_ends_although_the_controller_falls_silent() -> None:
+    gated = GatedSwarm()
+    gated.gate.command(math.nan, 0.0, gated.now_ms)
+    gated.run(0.5)
+    assert 'no number' in gated.state.reason
+    gated.run(1.0)
+    assert gated.gate.is_open(gated.now_ms)
+
+
+def test_a_deaf_or_dead_gate_holds_the_worker_until_it_is_back() -> None:
+    gated = GatedSwarm()
+    gated.run(2.0, deaf=True)
+    assert 'silent for 1 s' in gated.state.reason
+    gated.run(1.0)
+    assert gated.gate.is_open(gated.now_ms)
+    gated.swarm.run(3.2)
+    assert gated.state.reason == 'held because velocity_gate no longer reports'
+    gated.run(1.0)
+    assert gated.gate.is_open(gated.now_ms)
+
+
+def test_a_robot_without_a_majority_says_that_it_is_held() -> None:
+    gated = GatedSwarm()
+    gated.swarm.world.network.split([['r1'], ['r2', 'r3']])
+    assert gated.reason_at('r1').startswith('held because no majority')
+
+
+def test_a_robot_is_held_until_its_button_is_heard() -> None:
+    gated = GatedSwarm()
+    for awaited in (True, False):
+        gated.swarm.world.put('r1', ButtonUpdate(awaited))
+        gated.run(0.2)
+        assert gated.state.order.held is awaited

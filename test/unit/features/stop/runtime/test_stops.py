@@ -1,0 +1,259 @@
+"""A stop holds everywhere until it is released, and nobody is said to be at rest who may move."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+import pytest
+from swarm_testing.virtual_gates import run_gates
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.stop.messages import (
+    GateUpdate,
+    ReleaseRequest,
+    ReleaseResponse,
+    StopNotification,
+    StopRequest,
+    StopResponse,
+)
+from swarm_consensus.features.stop.protocol.gate import VelocityGate
+from swarm_consensus.features.stop.protocol.messages import Motion, Stop
+from swarm_consensus.features.stop.runtime.feature import StopFeature
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.simulation.network import Faults
+
+
+class Fleet:
+    """Robots whose gates are at rest as soon as they are told to hold."""
+
+    def __init__(self, robots: int = 3, loss: float = 0.0, **changes: object) -> None:
+        self.swarm = Swarm(robots, faults=Faults(loss=loss), **changes)
+        self.swarm.elect()
+        self.keys = 0
+        self.run(10.0)
+
+    def run(self, seconds: float, gates: Callable[[str], bool] = lambda robot: True) -> None:
+        run_gates(self.swarm, seconds, gates)
+
+    def held(self) -> list[bool]:
+        return [
+            self.swarm.outputs(robot, StopNotification)[-1].order.held
+            for robot in self.swarm.robots
+        ]
+
+    def ask(self, robot: str, stop: bool = True, timeout: float = 2.0) -> int:
+        self.keys += 1
+        self.swarm.world.put(robot, StopRequest(self.keys, stop, int(timeout * SECOND)))
+        return self.keys
+
+    def answer(self, key: int) -> dict[str, Motion | None]:
+        told = [output for _, _, output in self.swarm.told if isinstance(output, StopResponse)]
+        (found,) = [each for each in told if each.key == key]
+        return {each.robot: each.motion for each in found.robots}
+
+    def stops(self, robot: str) -> tuple[Stop, ...]:
+        runtime = self.swarm.world.runtime(robot)
+        assert runtime is not None
+        return runtime.feature(StopFeature).fleet.stops
+
+    def release(self, robot: str, *stops: Stop, alone: bool = False) -> ReleaseResponse:
+        self.keys += 1
+        request = ReleaseRequest(self.keys, stops, '', 2 * SECOND, alone)
+        self.swarm.world.put(robot, request)
+        self.run(2.5)
+        return self.swarm.outputs(robot, ReleaseResponse)[-1]
+
+
+def test_a_stop_reaches_all_robots_and_ends_when_it_is_released() -> None:
+    fleet = Fleet(loss=0.3)
+    assert fleet.held() == [False] * 3
+    key = fleet.ask('r2')
+    fleet.run(0.3)
+    assert fleet.held() == [True] * 3
+    fleet.run(2.0)
+    assert set(fleet.answer(key).values()) == {Motion.AT_REST}
+    assert fleet.release('r3').status is Status.DECIDED
+    fleet.run(2.0)
+    assert fleet.held() == [False] * 3
+
+
+def test_it_goes_through_others_where_a_link_is_missing() -> None:
+    fleet = Fleet()
+    fleet.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])
+    key = fleet.ask('r1')
+    fleet.run(2.1)
+    assert fleet.answer(key)['r3'] is Motion.AT_REST
+
+
+def test_a_robot_that_is_cut_off_is_not_heard_and_holds_by_itself() -> None:
+    fleet = Fleet()
+    fleet.swarm.world.network.split([['r1', 'r2'], ['r3']])
+    fleet.run(1.5)
+    assert fleet.held() == [False, False, True]
+    key = fleet.ask('r1')
+    fleet.run(2.1)
+    assert fleet.answer(key) == {'r1': Motion.AT_REST, 'r2': Motion.AT_REST, 'r3': None}
+    # It hears of the stop before it may go on.
+    fleet.swarm.world.network.heal()
+    before = len(fleet.swarm.outputs('r3', StopNotification))
+    fleet.run(3.0)
+    assert all(each.order.held for each in fleet.swarm.outputs('r3', StopNotification)[before:])
+    assert fleet.stops('r3') == fleet.stops('r1') != ()
+
+
+def test_it_holds_through_a_reboot_of_all_robots() -> None:
+    fleet = Fleet()
+    fleet.ask('r1')
+    fleet.run(1.0)
+    stops = fleet.stops('r1')
+    for robot in fleet.swarm.robots:
+        fleet.swarm.world.crash(robot)
+    for robot in fleet.swarm.robots:
+        fleet.swarm.world.start(robot)
+    fleet.run(8.0)
+    assert fleet.held() == [True] * 3
+    assert fleet.stops('r3') == stops
+
+
+def test_a_release_ends_the_stops_that_it_names_and_a_later_one_holds() -> None:
+    fleet = Fleet()
+    fleet.ask('r1')
+    fleet.run(0.5)
+    seen = fleet.stops('r2')
+    fleet.ask('r1')
+    fleet.ask('r3')
+    answer = fleet.release('r2', *seen)
+    assert answer.outcome is not None and answer.outcome.stops == seen
+    assert fleet.held() == [True] * 3
+    assert [stop.robot for stop in fleet.stops('r2')] == ['r1', 'r3']
+
+
+def test_without_a_majority_only_a_person_at_the_robot_releases_it() -> None:
+    fleet = Fleet()
+    fleet.ask('r1')
+    fleet.run(1.0)
+    assert fleet.release('r3', alone=True).status is Status.REFUSED
+    fleet.swarm.world.network.split([['r1', 'r2'], ['r3']])
+    fleet.run(2.0)
+    assert fleet.release('r3').status in (Status.NO_QUORUM, Status.UNKNOWN)
+    assert fleet.held() == [True] * 3
+    assert fleet.release('r3', alone=True).status is Status.DECIDED
+    assert fleet.held() == [True, True, False]
+    # The stop of all was not released, so it holds again among the others.
+    fleet.swarm.world.network.heal()
+    fleet.run(3.0)
+    assert fleet.held() == [True] * 3
+
+
+@pytest.mark.parametrize('valid_s', [1, 30])
+def test_an_answer_is_too_old_before_the_robot_may_move(valid_s: int, monkeypatch) -> None:
+    """With answers that count for longer than a robot stays at rest, the test finds it out."""
+    monkeypatch.setattr('swarm_consensus.features.stop.runtime.feature.VALID_NS', valid_s * SECOND)
+    fleet = Fleet()
+    fleet.ask('r1')
+    fleet.run(1.0)
+    fleet.swarm.world.network.split([['r1'], ['r2', 'r3']])
+    fleet.run(1.0)
+    fleet.release('r2')
+    fleet.run(2.0)
+    assert fleet.held() == [True, False, False]
+    key = fleet.ask('r1', stop=False, timeout=0.0)
+    fleet.run(0.1)
+    wrong = fleet.answer(key)['r2'] is Motion.AT_REST
+    assert wrong == (valid_s > 1)
+
+
+def test_robots_without_a_gate_stop_but_are_not_said_to_be_at_rest() -> None:
+    fleet = Fleet()
+    key = fleet.ask('r1')
+    fleet.run(2.5, gates=lambda robot: robot != 'r2')
+    assert fleet.answer(key)['r2'] is Motion.UNKNOWN
+
+
+def test_in_a_swarm_of_several_releases_it_holds_where_it_was_called() -> None:
+    fleet = Fleet(own={'r3': {'format_max': 6}})
+    assert fleet.held() == [False] * 3
+    key = fleet.ask('r1')
+    fleet.run(2.1)
+    assert fleet.answer(key) == {'r1': Motion.AT_REST, 'r2': None, 'r3': None}
+    assert fleet.release('r1', alone=True).status is Status.DECIDED
+    assert fleet.held() == [False] * 3
+
+
+@pytest.mark.parametrize('up_s', [0.0, 10.0])
+def test_a_question_holds_no_robot_that_has_no_gate(up_s: float) -> None:
+    """Who drives by what is told here, as nav_worker does, would stop although no stop holds."""
+    swarm = Swarm(3)
+    swarm.elect()
+    swarm.run(up_s)
+    swarm.world.put('r1', StopRequest(1, stop=False, timeout_ns=SECOND // 2))
+    swarm.run(10.0)
+    assert swarm.outputs('r1', StopResponse)
+    for robot in swarm.robots:
+        told = [each.order.held for each in swarm.outputs(robot, StopNotification)]
+        # A robot that has only just started cannot know yet.
+        assert not any(told[-1:] if up_s < 3.0 else told), robot
+
+
+@pytest.mark.parametrize('before', [False, True])
+def test_a_gate_that_starts_later_opens_only_once_a_majority_was_heard(before: bool) -> None:
+    swarm = Swarm(3)
+    swarm.elect()
+    swarm.run(10.0)
+    swarm.world.put('r3', StopRequest(1, stop=False, timeout_ns=0))
+    for _ in range(20):
+        if before:
+            swarm.world.put('r3', GateUpdate(0, 0, Motion.STOPPING, SECOND))
+        swarm.run(0.1)
+    assert not swarm.outputs('r3', StopNotification)[-1].order.held
+    swarm.world.network.split([['r1', 'r2'], ['r3']])
+    swarm.run(5.0)
+    gate = VelocityGate(1000, 0.01, 0.01)
+    for frame in range(50):
+        # DDS gives the gate what was said before it was there; then it reports.
+        told = swarm.outputs('r3', StopNotification)[-1].order
+        gate.obey(told, frame * 100)
+        assert not gate.is_open(frame * 100)
+        report = GateUpdate(told.incarnation, told.hold, Motion.AT_REST, SECOND)
+        swarm.world.put('r3', report)
+        swarm.run(0.1)
+    swarm.world.network.heal()
+    swarm.run(1.0)
+    swarm.world.put('r3', report)
+    gate.obey(swarm.outputs('r3', StopNotification)[-1].order, 6000)
+    assert gate.is_open(6000)
+
+
+def test_a_guest_is_never_said_to_be_at_rest_and_its_gate_opens() -> None:
+    swarm = Swarm(3, open_membership=True)
+    swarm.elect()
+    swarm.world.add(replace(swarm.world.config('r1'), robot='scout'))
+    swarm.run(5.0)
+    for _ in range(50):
+        for robot in (*swarm.robots, 'scout'):
+            swarm.world.put(robot, GateUpdate(0, 0, Motion.AT_REST, SECOND))
+        swarm.run(0.1)
+    assert not swarm.outputs('scout', StopNotification)[-1].order.held
+    for key, robot in enumerate(('r1', 'scout')):
+        swarm.world.put(robot, StopRequest(key, stop=True, timeout_ns=SECOND))
+    swarm.run(1.5)
+    [of_member] = swarm.outputs('r1', StopResponse)
+    [of_guest] = swarm.outputs('scout', StopResponse)
+    assert of_member.robots[-1].robot == 'scout' and of_member.robots[-1].motion is None
+    assert 'guest' in of_member.robots[-1].reason and not of_member.all_at_rest
+    assert of_guest.robots[-1].motion is not None
+    assert swarm.outputs('scout', StopNotification)[-1].order.held
+
+
+def test_a_new_stop_reaches_the_gate_before_the_disk() -> None:
+    fleet = Fleet()
+    runtime = fleet.swarm.world.runtime('r1')
+    # With a tick due, which is when a stop is written.
+    fleet.swarm.world.now_ns += SECOND // 20
+    outputs = runtime.step([StopRequest(1, True, SECOND)])
+    assert [each.order.held for each in outputs if isinstance(each, StopNotification)] == [True]
+    assert runtime.feature(StopFeature).fleet.unkept
+    fleet.run(0.1)
+    assert not runtime.feature(StopFeature).fleet.unkept
