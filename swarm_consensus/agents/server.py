@@ -22,7 +22,7 @@ from swarm_consensus.agents.usage import unknown, usage
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.composition.agent_parameters import CHANGES
 from swarm_consensus.composition.problems import did_you_mean, listed
-from swarm_consensus.memory.sharing import stored_kind
+from swarm_consensus.features.recall.store.sharing import stored_kind
 from swarm_consensus.nodes.message_fields import check_text
 
 READS = (

@@ -26,7 +26,6 @@ from swarm_consensus.client.errors import (
 )
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
 from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEventKind, KeyRange
-from swarm_consensus.client.memories import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.client.mission_values import (
     MissionAnswer,
     MissionChange,
@@ -43,6 +42,7 @@ from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
 from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
+from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.messages import RobotMotion
 from swarm_consensus.features.stop.protocol.messages import Motion

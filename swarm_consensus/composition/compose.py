@@ -6,7 +6,6 @@ import shlex
 from typing import cast
 
 from swarm_consensus.composition import middleware
-from swarm_consensus.composition.memory_parameters import memory_parameter_name
 from swarm_consensus.composition.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
@@ -22,6 +21,7 @@ from swarm_consensus.composition.renaming import qos_parameters, remappings, rem
 from swarm_consensus.composition.stream_parameters import stream_parameter_name
 from swarm_consensus.composition.subject_parameters import serving, subject_parameter_name
 from swarm_consensus.composition.swarm import Inference, Robot, Swarm
+from swarm_consensus.features.recall.settings import memory_parameter_name
 
 PACKAGE = 'swarm_consensus'
 MEMBERS = 'swarm members --robot'

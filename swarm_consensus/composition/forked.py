@@ -35,7 +35,7 @@ PRELOADED = (
     'swarm_consensus.composition.given_parameters',
     'swarm_consensus.composition.middleware',
     'swarm_consensus.composition.subject_parameters',
-    'swarm_consensus.memory.worker',
+    'swarm_consensus.features.recall.store.worker',
     'swarm_consensus.nodes.consensus_settings',
     'swarm_consensus.nodes.convert',
     'swarm_consensus.msg',

@@ -9,7 +9,6 @@ from swarm_consensus.composition.agent_parameters import AGENT_PARAMETERS
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
-from swarm_consensus.composition.memory_parameters import MEMORY_KIND_PARAMETERS
 from swarm_consensus.composition.network_parameters import (
     KEYS_PARAMETERS,
     NETWORK_PARAMETERS,
@@ -21,6 +20,7 @@ from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMET
 from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS
 from swarm_consensus.composition.subject_parameters import LABELS_FILE, SUBJECT_PARAMETERS
 from swarm_consensus.composition.worker_parameters import NAV_WORKER_PARAMETERS, WORKER_TYPE
+from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
 from swarm_consensus.protocols.values import value
 

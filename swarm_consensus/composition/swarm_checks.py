@@ -22,7 +22,6 @@ from swarm_consensus.composition.draft import (
 )
 from swarm_consensus.composition.fused_checks import FUSED_CHECKS
 from swarm_consensus.composition.judge_checks import JUDGE_CHECKS
-from swarm_consensus.composition.memory_checks import MEMORY_CHECKS
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.problems import Problem, did_you_mean, listed
@@ -32,6 +31,7 @@ from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
 from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
+from swarm_consensus.features.recall.checks import MEMORY_CHECKS
 from swarm_consensus.features.stop.checks import GATE_CHECKS
 from swarm_consensus.inference.labels import distinct
 

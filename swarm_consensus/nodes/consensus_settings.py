@@ -10,10 +10,6 @@ import re
 from typing import Any
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.composition.memory_parameters import (
-    MEMORY_KIND_PARAMETERS,
-    memory_parameter_name,
-)
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS, stream_parameter_name
 from swarm_consensus.composition.subject_parameters import (
@@ -27,6 +23,7 @@ from swarm_consensus.decision.policy import Policy, quorum_of
 from swarm_consensus.decision.rule_names import is_entry_point, rule_problem
 from swarm_consensus.decision.tolerance import Tolerance, tolerance
 from swarm_consensus.decision.types import Gossip, Level
+from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS, memory_parameter_name
 from swarm_consensus.nodes.model_worker import SharedModel
 from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
 from swarm_consensus.nodes.task_settings import task_settings_from

@@ -17,11 +17,11 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.qos import QoSProfile
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
+from swarm_consensus.features.recall.protocol.messages import Memory
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.name_conflicts import NameConflicts
 from swarm_consensus.nodes.runtime_requests import RuntimeRequests
 from swarm_consensus.nodes.topic_taps import TopicTaps
-from swarm_consensus.protocols.recall.messages import Memory
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.driver import Driver
 

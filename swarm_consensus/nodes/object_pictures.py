@@ -10,15 +10,15 @@ import numpy as np
 from rclpy.serialization import deserialize_message
 from std_msgs.msg import Header
 
+from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
+from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.thumbnails import image_of, thumbnail
-from swarm_consensus.memory.sightings import ObjectSighting
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.nodes.picture_messages import pixels_from_serialized
 from swarm_consensus.perception.camera import Camera
 from swarm_consensus.perception.errors import PerceptionError, Problems
 from swarm_consensus.perception.transforms import TransformBuffer
-from swarm_consensus.protocols.recall.messages import PICTURE_BYTES_MAX
 
 # Minimum interval between buffered raw images, and the buffer size.
 APART_S, KEPT = 0.2, 8

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.memory.sightings import ObjectSighting
+from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.nodes.object_messages import Decided, label_scores, object_name, undecided
 from swarm_consensus.perception.object_map.object_map import ObjectMap
 from swarm_consensus.perception.tracker import Tracks

@@ -21,7 +21,7 @@ from sensor_msgs.msg import CompressedImage, Image
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.decision.policy import Policies
-from swarm_consensus.memory.sightings import ObjectSightings
+from swarm_consensus.features.recall.store.sightings import ObjectSightings
 from swarm_consensus.msg import ObjectMap as ObjectMapMessage
 from swarm_consensus.nodes.node_part import PartContext
 from swarm_consensus.nodes.object_labels import ObjectLabels

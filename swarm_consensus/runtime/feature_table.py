@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from swarm_consensus.features.recall.runtime import RecallFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.audit_feature import AuditFeature
@@ -15,7 +16,6 @@ from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.mission_feature import MissionFeature
 from swarm_consensus.runtime.model_feature import ModelFeature
 from swarm_consensus.runtime.object_feature import ObjectFeature
-from swarm_consensus.runtime.recall_feature import RecallFeature
 from swarm_consensus.runtime.shared_feature import SharedFeature
 from swarm_consensus.runtime.stream_feature import StreamFeature
 from swarm_consensus.runtime.subject_requests import SubjectRequests

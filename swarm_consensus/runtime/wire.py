@@ -29,6 +29,7 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.features.recall.protocol.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
 from swarm_consensus.features.stop.protocol.messages import HoldNews, StopNews
 from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
@@ -42,7 +43,6 @@ from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActiv
 from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPES
 from swarm_consensus.protocols.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES
-from swarm_consensus.protocols.recall.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
 from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat

@@ -27,7 +27,7 @@ from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, t
 from swarm_consensus.client import NoAnswerError, Status, SwarmClient
 from swarm_consensus.client.features import ClientAttribute, Features
 from swarm_consensus.client.reference import GROUPS
-from swarm_consensus.memory.sharing import stored_kind
+from swarm_consensus.features.recall.store.sharing import stored_kind
 
 NEW = object()  # Replaced by a name that no earlier call has used.
 NUMBERS = count()

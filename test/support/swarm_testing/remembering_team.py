@@ -6,15 +6,15 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.memory.sharing import KindRules
-from swarm_consensus.memory.sketcher import Sketcher
-from swarm_consensus.memory.stems import word_stems
-from swarm_consensus.memory.store import MemoryStore
-from swarm_consensus.nodes.memory_jobs import MemoryJob, carry_out
-from swarm_consensus.protocols.recall.messages import Memory, Query, Relation
-from swarm_consensus.protocols.recall.steps import Question, parse_steps
+from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
+from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out
+from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
+from swarm_consensus.features.recall.protocol.steps import Question, parse_steps
+from swarm_consensus.features.recall.store.database import MemoryStore
+from swarm_consensus.features.recall.store.sharing import KindRules
+from swarm_consensus.features.recall.store.sketcher import Sketcher
+from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.recall_events import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer

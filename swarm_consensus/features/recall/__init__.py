@@ -1,0 +1,1 @@
+"""Recall; see README.md."""

@@ -1,0 +1,86 @@
+"""Store a memory on a robot."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+import sys
+from typing import TYPE_CHECKING
+
+from swarm_consensus.cli._arguments import place_or_name
+from swarm_consensus.cli._asking import add_robot_arguments, ask
+from swarm_consensus.cli._input import PICTURE_FILE, read_file
+from swarm_consensus.cli._printing import escaped
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import AsyncioSwarmClient
+
+PIXELS_MAX = 50_000_000
+
+
+def _relation(text: str) -> tuple[str, str]:
+    name, bracket, target = text.strip().partition('(')
+    if not bracket or not target.endswith(')'):
+        raise argparse.ArgumentTypeError(f"'{text}' is no relation, write it as on(shelf_2)")
+    return name, target[:-1].strip()
+
+
+def _picture(file: str) -> bytes:
+    # Imported late, so that `swarm --help` does not wait for numpy.
+    from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
+    from swarm_consensus.inference.compressed import decode
+    from swarm_consensus.inference.errors import FrameError
+    from swarm_consensus.inference.thumbnails import image_of, thumbnail
+
+    try:
+        data = read_file(Path(file), PICTURE_FILE)
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+    try:
+        return thumbnail(image_of(decode(data, PIXELS_MAX)), PICTURE_BYTES_MAX)
+    except (OSError, FrameError) as error:
+        raise argparse.ArgumentTypeError(f'{file}: {error}') from None
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument('text', help='what to remember, in words')
+    add_robot_arguments(parser, timeout=5.0)
+    parser.add_argument('--at', metavar='X,Y', type=place_or_name, help='where it is, m')
+    parser.add_argument('--about', default='', help='name of what it is about, such as object_17')
+    parser.add_argument('--kind', default='note', help='default: note')
+    parser.add_argument(
+        '--relation',
+        type=_relation,
+        action='append',
+        default=[],
+        help='of what it is about, such as "on(shelf_2)"; may be given several times',
+    )
+    parser.add_argument('--confidence', type=float, default=1.0, help='how sure it is, 0 to 1')
+    parser.add_argument(
+        '--picture', metavar='FILE', type=_picture, help='JPEG or PNG; a small copy is kept'
+    )
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    if isinstance(arguments.at, str):
+        print(f"--at is '{arguments.at}', give x and y in m, such as 3.5,4", file=sys.stderr)
+        return 2
+
+    async def question(client: AsyncioSwarmClient) -> int:
+        outcome = await client.memory.remember(
+            arguments.text,
+            kind=arguments.kind,
+            place=arguments.at,
+            about=arguments.about,
+            confidence=arguments.confidence,
+            relations=arguments.relation,
+            picture=arguments.picture or b'',
+            timeout=arguments.timeout,
+        )
+        if not outcome.done:
+            print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
+        return 0 if outcome.done else 1
+
+    return ask(arguments, question)

@@ -1,0 +1,179 @@
+"""
+Recall in consensus_node: services `remember` and `recall`, and automatic memories.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+import time
+from typing import Any, ClassVar
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.recall.messages import (
+    MemoryCheck,
+    MemoryFetch,
+    MemorySearch,
+    RecallRequest,
+    RecallResponse,
+    SketchSyncRequest,
+    SketchUpdate,
+)
+from swarm_consensus.features.recall.node.convert import (
+    fill_recall_response,
+    memory_from_request,
+    question_from_request,
+)
+from swarm_consensus.features.recall.node.events import makers
+from swarm_consensus.features.recall.node.jobs import MemoryJob, carry_out, failure
+from swarm_consensus.features.recall.protocol.messages import NAME_MAX, TEXT_MAX, Memory
+from swarm_consensus.features.recall.protocol.words import analyzer_for
+from swarm_consensus.features.recall.settings import memory_parameter_name
+from swarm_consensus.features.recall.store.sharing import KindRules
+from swarm_consensus.features.recall.store.sketcher import SketchChange
+from swarm_consensus.features.recall.store.stems import word_stems
+from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
+from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.parking import YieldingFuture
+from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.srv import Recall, Remember
+
+TIMEOUT_DEFAULT_NS = 2_000_000_000
+# Maximum time that `remember` waits for peers to receive the updated sketch.
+SYNC_NS = 1_000_000_000
+
+
+class MemoryServices(NodePart):
+    """Node part for recall; created before the parts whose topics it taps."""
+
+    outputs: ClassVar[tuple[type, ...]] = (MemorySearch, MemoryFetch, MemoryCheck)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        values = context.values
+        config = context.config
+        self._failed = context.failed
+        self._format_in_force = context.format_in_force
+        self._settings = MemorySettings(
+            model=str(values['memory_model']),
+            rules={kind: _rules(kind, values) for kind in values['memory_kinds']},
+            count_max=int(values['memory_count_max']),
+            peers=tuple(robot for robot in config.robots if robot != config.robot),
+        )
+        self._worker: MemoryWorker | None = None
+        for topic, make in makers().items():
+            name = self._node.resolve_topic_name(topic)
+            context.taps.add(name, partial(self._note, make))
+        context.remember.append(self._add)
+        self._serve(Remember, 'remember', self._on_remember)
+        self._serve(Recall, 'recall', self._on_recall)
+
+    # -- lifecycle --------------------------------------------------------------------------------
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Open the memory store, now that this robot has locked the directory."""
+        warn = self._node.get_logger().warning
+        self._worker = MemoryWorker(
+            folder, self._settings, warn, self._publish_sketch, self._failed
+        )
+        return {}
+
+    def _publish_sketch(self, change: SketchChange) -> None:
+        driver = self._driver
+        if driver is not None:
+            driver.put(SketchUpdate(*change))
+
+    def end(self) -> None:
+        """Flush pending writes and stop the thread."""
+        super().end()
+        worker, self._worker = self._worker, None
+        if worker is not None:
+            worker.close()
+
+    # -- automatic memories ------------------------------------------------------------------------
+
+    def _note(self, make: Callable[[Any, int], Memory | None], _: type, message: Any) -> None:
+        memory = make(message, time.time_ns())
+        if memory is not None:
+            # Truncate names and reasons to the size that a memory can carry to other robots.
+            text, about = memory.text[:TEXT_MAX], memory.about[:NAME_MAX]
+            self._add(replace(memory, text=text, about=about, event=memory.event[-NAME_MAX:]))
+
+    def _add(self, memory: Memory) -> None:
+        worker = self._worker
+        if worker is not None:
+            worker.add(memory)
+
+    # -- from the runtime, in its thread ----------------------------------------------------------
+
+    def deliver(self, output: MemoryJob) -> None:
+        """Look up the memories that a robot requested."""
+        worker, driver = self._worker, self._driver
+        if worker is None or driver is None:
+            return
+        analyzer = analyzer_for(self._format_in_force())
+        worker.read(
+            lambda store: carry_out(output, store, time.time_ns(), analyzer),
+            lambda result: driver.put(result or failure(output)),
+        )
+
+    # -- services ---------------------------------------------------------------------------------
+
+    async def _on_remember(
+        self, request: Remember.Request, response: Remember.Response
+    ) -> Remember.Response:
+        response.status = int(Status.REFUSED)
+        worker = self._worker
+        if worker is None:
+            response.reason = INACTIVE
+            return response
+        try:
+            memory = memory_from_request(request, time.time_ns())
+        except ValueError as error:
+            response.reason = str(error)
+            return response
+        written: YieldingFuture[int | str] = YieldingFuture()
+        worker.add(memory, lambda result: self._requests.in_turn(written.set_result, result))
+        result = await written
+        if isinstance(result, str):
+            response.reason = result
+        else:
+            # Sync the sketch so that a subsequent query on another robot finds this memory.
+            await self._ask(lambda key: SketchSyncRequest(key, SYNC_NS))
+            response.status = int(Status.DECIDED)
+        return response
+
+    async def _on_recall(
+        self, request: Recall.Request, response: Recall.Response
+    ) -> Recall.Response:
+        try:
+            question = question_from_request(request)
+        except ValueError as error:
+            answer = RecallResponse(0, Status.REFUSED, str(error))
+        else:
+            stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
+            question = replace(question, stems=stems)
+            timeout_ns = duration_ns(request.timeout) or TIMEOUT_DEFAULT_NS
+            answer = await self._ask(lambda key: RecallRequest(key, question, timeout_ns))
+        fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))
+        return response
+
+
+def _rules(kind: str, values: Any) -> KindRules:
+    def rule(key: str) -> Any:
+        return values[memory_parameter_name(kind, key)]
+
+    return KindRules(
+        shared=rule('shared'),
+        shared_with=tuple(rule('shared_with')),
+        private_area=tuple(rule('private_area')),
+        shared_after_ns=int(rule('shared_after') * 1e9),
+        keep_ns=int(rule('keep') * 1e9),
+    )
+
+
+def memory_services(context: PartContext) -> NodePart | None:
+    """Return the node part for recall, or None if it is disabled."""
+    return MemoryServices(context) if context.values['memory'] else None

@@ -1,0 +1,396 @@
+"""A robot's memory store: SQLite on disk and a search index in RAM."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+import json
+from pathlib import Path
+import sqlite3
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from swarm_consensus.features.recall.protocol.effects import ClaimedScore
+from swarm_consensus.features.recall.protocol.messages import SCORE, Found, Memory, Query, Relation
+from swarm_consensus.features.recall.protocol.words import LEGACY, UNICODE, Analyzer
+from swarm_consensus.features.recall.store.columns import Array
+from swarm_consensus.features.recall.store.errors import MemoryStoreDamaged, MemoryStoreError
+from swarm_consensus.features.recall.store.index import WORDS_WEIGHT, Index
+from swarm_consensus.features.recall.store.sharing import KindRules
+from swarm_consensus.features.recall.store.stems import stems_of, word_stems
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.recall.store.embedding import Embedder
+
+SCHEMA_VERSION = 1
+# Tolerance for a claimed score above the local one, since exports of a model differ.
+SCORE_SLACK = 0.2
+# Posting cache size. Looking up common words takes nearly as long as comparing all vectors.
+POSTINGS_MAX = 256
+# Batch size of the language model.
+BATCH = 16
+_DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
+_COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
+_TABLES = 'memories LEFT JOIN details USING (number)'
+# Release 0.2 needs its own index to open the file after a downgrade, and ignores the other one.
+_FULL_TEXT = {LEGACY: 'words', UNICODE: 'terms'}
+
+_SCHEMA = f"""
+PRAGMA journal_mode = WAL;
+CREATE TABLE IF NOT EXISTS memories (
+    number INTEGER PRIMARY KEY AUTOINCREMENT, kind TEXT, text TEXT, time_ns INTEGER, x REAL, y REAL,
+    about TEXT, event TEXT, vector BLOB);
+CREATE TABLE IF NOT EXISTS details (
+    number INTEGER PRIMARY KEY, confidence REAL, gone INTEGER, relations TEXT, picture BLOB);
+CREATE UNIQUE INDEX IF NOT EXISTS events ON memories (event) WHERE event != '';
+CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5 (
+    text, content = 'memories', content_rowid = 'number', tokenize = '{LEGACY.tokenizer}');
+CREATE VIRTUAL TABLE IF NOT EXISTS terms USING fts5 (text, tokenize = '{UNICODE.tokenizer}');
+CREATE TABLE IF NOT EXISTS model (name TEXT);
+PRAGMA user_version = {SCHEMA_VERSION};
+"""
+
+
+class MemoryStore:
+    """
+    Persistent store of memories; for use in one thread.
+
+    :param path: path of the file, which is created if it is missing.
+    :param rules: sharing and retention rules by kind.
+    :param embedder: the language model; None searches by words only.
+    :param model: name of the language model. If it changes, all memories are embedded again.
+    :param peers: the other robots.
+    :ivar forgotten: number of memories deleted since the store was opened.
+    :raises MemoryStoreError: the file cannot be used.
+    """
+
+    def __init__(
+        self,
+        path: Path,
+        rules: Mapping[str, KindRules],
+        embedder: Embedder | None,
+        model: str,
+        count_max: int,
+        peers: tuple[str, ...] = (),
+    ) -> None:
+        self._path = path
+        self.rules = rules
+        self.peers = peers
+        self.by_words = embedder is None
+        self.forgotten = 0
+        self._asked: tuple[str, Array] | None = None
+        # LRU cache by word: the last memory covered, and the memories that contain the word.
+        self._postings: dict[tuple[Analyzer, str], tuple[int, Array]] = {}
+        self._embedder = embedder
+        self._count_max = count_max
+        with self._typed_errors():
+            self._connection = sqlite3.connect(path, isolation_level=None)
+            try:
+                self._begin(model)
+            except BaseException:
+                self._connection.close()
+                raise
+
+    def _begin(self, model: str) -> None:
+        version = self._connection.execute('PRAGMA user_version').fetchone()[0]
+        if version > SCHEMA_VERSION:
+            raise MemoryStoreError(f'{self._path}: written by a newer version of this package')
+        self._connection.executescript(_SCHEMA)
+        self._update_terms()
+        if self._embedder is not None and self._model() != model:
+            with self._transaction():
+                self._connection.execute('UPDATE memories SET vector = NULL')
+                self._connection.execute('DELETE FROM model')
+                self._connection.execute('INSERT INTO model VALUES (?)', (model,))
+        self._index = Index(0 if self._embedder is None else self._embedder.size)
+        self._complete()
+        rows = self._connection.execute(
+            f'SELECT {_COLUMNS}, vector FROM {_TABLES} ORDER BY number'  # noqa: S608
+        )
+        while found := rows.fetchmany(4096):
+            vectors = None
+            if self._embedder is not None:
+                data = b''.join([row[-1] for row in found])
+                vectors = np.frombuffer(data, np.float16).reshape(len(found), -1)
+            self._index.add([_memory(row) for row in found], vectors)
+
+    def _update_terms(self) -> None:
+        """Update `terms` for the memories that release 0.2 has added or deleted."""
+        with self._transaction():
+            self._connection.execute(
+                'DELETE FROM terms WHERE rowid NOT IN (SELECT number FROM memories)'
+            )
+            # Numbers only increase, so the missing memories are at the end.
+            last = self._connection.execute('SELECT max(rowid) FROM terms').fetchone()[0] or 0
+            self._add_terms(
+                self._connection.execute(
+                    'SELECT number, text FROM memories WHERE number > ? ORDER BY number', (last,)
+                )
+            )
+
+    def _add_terms(self, texts: Iterable[tuple[int, str]]) -> None:
+        self._connection.executemany(
+            'INSERT INTO terms (rowid, text) VALUES (?, ?)',
+            ((number, UNICODE.indexed(text)) for number, text in texts),
+        )
+
+    def _model(self) -> str:
+        found = self._connection.execute('SELECT name FROM model').fetchone()
+        return '' if found is None else str(found[0])
+
+    def _complete(self) -> None:
+        """Compute the missing embeddings."""
+        after = 0
+        while self._embedder is not None:
+            rows = self._connection.execute(
+                'SELECT number, text FROM memories WHERE number > ? AND vector IS NULL '
+                'ORDER BY number LIMIT ?',
+                (after, BATCH),
+            ).fetchall()
+            if not rows:
+                return
+            after = rows[-1][0]
+            vectors = self._embedder.embed([text for _, text in rows]).astype(np.float16)
+            with self._transaction():
+                self._connection.executemany(
+                    'UPDATE memories SET vector = ? WHERE number = ?',
+                    [(each.tobytes(), row[0]) for each, row in zip(vectors, rows, strict=True)],
+                )
+
+    def __len__(self) -> int:
+        return len(self._index)
+
+    @property
+    def last_number(self) -> int:
+        """Return the highest memory number, or 0 if the store is empty."""
+        return int(self._index.numbers[-1]) if len(self) else 0
+
+    def close(self) -> None:
+        """Close the file."""
+        self._connection.close()
+
+    # -- writing -----------------------------------------------------------------------------------
+
+    def add(self, memories: Sequence[Memory]) -> list[int]:
+        """
+        Store memories durably.
+
+        :param memories: memories to store; their numbers are ignored, and duplicate events are
+            skipped.
+        :returns: the number of each memory.
+        :raises MemoryStoreError: the disk is full or failed; nothing is stored.
+        """
+        vectors = self._vectors([each.text for each in memories])
+        numbers, new = [], []
+        with self._typed_errors(), self._transaction():
+            for place, each in enumerate(memories):
+                number, is_new = self._insert(each, None if vectors is None else vectors[place])
+                numbers.append(number)
+                if is_new:
+                    new.append(place)
+        added = [replace(memories[place], number=numbers[place]) for place in new]
+        self._index.add(added, None if vectors is None else vectors[new])
+        return numbers
+
+    def _vectors(self, texts: Sequence[str]) -> Array | None:
+        if self._embedder is None or not texts:
+            return None
+        parts = [
+            self._embedder.embed(texts[begin : begin + BATCH])
+            for begin in range(0, len(texts), BATCH)
+        ]
+        # Round to the on-disk precision, so that scores do not change after a restart.
+        return np.concatenate(parts).astype(np.float16)
+
+    def _insert(self, memory: Memory, vector: Array | None) -> tuple[int, bool]:
+        """Write a memory; returns its number, and whether it is new."""
+        if memory.event:
+            # SQLite uses the partial index only with the second condition.
+            row = self._connection.execute(
+                "SELECT number FROM memories WHERE event = ? AND event != ''", (memory.event,)
+            ).fetchone()
+            if row is not None:
+                return int(row[0]), False
+        x, y = memory.place or (None, None)
+        number = self._connection.execute(
+            'INSERT INTO memories (kind, text, time_ns, x, y, about, event, vector) '
+            'VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
+            (
+                *(memory.kind, memory.text, memory.time_ns, x, y, memory.about, memory.event),
+                None if vector is None else vector.tobytes(),
+            ),
+        ).lastrowid
+        assert number is not None
+        self._connection.execute(
+            'INSERT INTO words (rowid, text) VALUES (?, ?)', (number, memory.text)
+        )
+        self._add_terms([(number, memory.text)])
+        if memory.confidence < 1.0 or memory.gone or memory.relations or memory.picture:
+            relations = json.dumps([(each.name, each.target) for each in memory.relations])
+            self._connection.execute(
+                'INSERT INTO details VALUES (?, ?, ?, ?, ?)',
+                (number, memory.confidence, memory.gone, relations, memory.picture),
+            )
+        return number, True
+
+    def forget(self, now_ns: int) -> int:
+        """Delete memories beyond the age or count limit and return how many there were."""
+        gone = self._index.old(self.rules, now_ns, self._count_max)
+        if gone:
+            with self._typed_errors(), self._transaction():
+                for number in gone:
+                    self._connection.execute(
+                        "INSERT INTO words (words, rowid, text) SELECT 'delete', number, text "
+                        'FROM memories WHERE number = ?',
+                        (number,),
+                    )
+                    self._connection.execute('DELETE FROM terms WHERE rowid = ?', (number,))
+                    self._connection.execute('DELETE FROM memories WHERE number = ?', (number,))
+                    self._connection.execute('DELETE FROM details WHERE number = ?', (number,))
+            self._index.forget(gone)
+            self._postings.clear()
+            self.forgotten += len(gone)
+        return len(gone)
+
+    # -- searching ---------------------------------------------------------------------------------
+
+    def search(
+        self, query: Query, asker: str, now_ns: int, analyzer: Analyzer = UNICODE
+    ) -> tuple[Found, ...]:
+        """
+        Return the best matches for a query.
+
+        :param asker: the requesting robot; '' means this robot, which has full access.
+        :raises MemoryStoreError: the disk failed.
+        """
+        with self._typed_errors():
+            words = self._with_words(query.text, analyzer)
+        told = {asker}
+        if query.audience is not None:
+            told |= set(query.audience or self.peers).intersection(self.peers)
+        allowed = self._allowed(told, now_ns)
+        return self._index.search(query, allowed, self._meaning(query.text), words)
+
+    def _meaning(self, text: str) -> Array | None:
+        """Return the embedding of a query, cached for its later steps and checks."""
+        if not text or self._embedder is None:
+            return None
+        if self._asked is None or self._asked[0] != text:
+            self._asked = text, self._embedder.embed([text])[0]
+        return self._asked[1]
+
+    def _allowed(self, robots: set[str], now_ns: int) -> Array:
+        return self._index.may_know(robots - {''}, self.rules, now_ns)
+
+    def _with_words(self, text: str, analyzer: Analyzer) -> list[tuple[Array, float, bool]]:
+        """Return the words of a text in the form that `Index.search` expects."""
+        required = analyzer.required(text)
+        return [
+            (self._with_word(word, analyzer), share, word in required)
+            for word, share in analyzer.shares(text).items()
+        ]
+
+    def _with_word(self, word: str, analyzer: Analyzer) -> Array:
+        """Return the numbers of the memories that contain a word."""
+        until, known = self._postings.pop((analyzer, word), (0, np.empty(0, np.int64)))
+        table = _FULL_TEXT[analyzer]
+        # Fetch one string, because a common word would return tens of thousands of rows.
+        (new,) = self._connection.execute(
+            f'SELECT group_concat(rowid) FROM {table}(?) WHERE rowid > ?',  # noqa: S608
+            (f'"{word}"', until),
+        ).fetchone()
+        numbers = np.append(known, np.fromstring(new, np.int64, sep=',')) if new else known
+        self._postings[analyzer, word] = self.last_number, numbers
+        if len(self._postings) > POSTINGS_MAX:
+            del self._postings[next(iter(self._postings))]
+        return numbers
+
+    def overstated(
+        self, text: str, claims: Sequence[ClaimedScore], analyzer: Analyzer = UNICODE
+    ) -> tuple[str, ...]:
+        """Return the robots whose claimed score clearly exceeds the score of their text."""
+        texts = [each.text for each in claims]
+        similar, vectors = self._meaning(text), self._vectors(texts)
+        # Without a model, a similarity score cannot be verified.
+        meanings = np.ones(len(texts)) if similar is None or vectors is None else vectors @ similar
+        shares, words = analyzer.shares(text), word_stems(text, analyzer)
+        robots = set()
+        for claim, stems, meaning in zip(claims, stems_of(texts, analyzer), meanings, strict=True):
+            score = sum(shares[word] for word, parts in words if stems.issuperset(parts))
+            if not claim.by_words:
+                score = WORDS_WEIGHT * score + meaning
+            if claim.score > (score + SCORE_SLACK) * SCORE:
+                robots.add(claim.robot)
+        return tuple(sorted(robots))
+
+    def shared(self, robot: str, after: int, now_ns: int) -> Iterator[Memory]:
+        """
+        Yield the memories with numbers above `after` that may be shared with a robot.
+
+        :raises MemoryStoreError: the disk failed.
+        """
+        if after >= self.last_number:
+            return
+        numbers = self._index.numbers
+        allowed = set(numbers[(numbers > after) & self._allowed({robot}, now_ns)].tolist())
+        with self._typed_errors():
+            rows = self._connection.execute(
+                f'SELECT {_COLUMNS} FROM {_TABLES} WHERE number > ?',  # noqa: S608
+                (after,),
+            )
+            yield from (_memory(row) for row in rows if row[0] in allowed)
+
+    def read(
+        self, numbers: Collection[int], asker: str, now_ns: int, pictures: bool = False
+    ) -> dict[int, Memory | None]:
+        """
+        Return memories by number; None for those that are deleted or not shared with the caller.
+
+        :raises MemoryStoreError: the disk failed.
+        """
+        found: dict[int, Memory | None] = dict.fromkeys(numbers)
+        with self._typed_errors():
+            for number in self._index.among(numbers, self._allowed({asker}, now_ns)):
+                row = self._connection.execute(
+                    f'SELECT {_COLUMNS}, picture FROM {_TABLES} WHERE number = ?',  # noqa: S608
+                    (number,),
+                ).fetchone()
+                if row is not None:
+                    found[number] = _memory(row, row[-1] if pictures else None)
+        return found
+
+    # -- the file ---------------------------------------------------------------------------------
+
+    @contextmanager
+    def _transaction(self) -> Iterator[None]:
+        self._connection.execute('BEGIN IMMEDIATE')
+        try:
+            yield
+            self._connection.execute('COMMIT')
+        except BaseException:
+            if self._connection.in_transaction:
+                self._connection.execute('ROLLBACK')
+            raise
+
+    @contextmanager
+    def _typed_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except sqlite3.Error as error:
+            damaged = getattr(error, 'sqlite_errorcode', 0) & 0xFF in _DAMAGED
+            kind = MemoryStoreDamaged if damaged else MemoryStoreError
+            raise kind(f'{self._path}: {error}') from None
+
+
+def _memory(row: Sequence[Any], picture: bytes | None = None) -> Memory:
+    number, kind, text, time_ns, x, y, about, event, confidence, gone, relations = row[:11]
+    try:
+        edges = tuple(Relation(*each) for each in json.loads(relations)) if relations else ()
+    except (ValueError, TypeError):
+        raise MemoryStoreDamaged(f'the relations of memory {number} cannot be read') from None
+    return Memory(
+        *(number, kind, text, time_ns, () if x is None else (x, y), about, event),
+        *(1.0 if confidence is None else confidence, edges, bool(gone), picture or b''),
+    )

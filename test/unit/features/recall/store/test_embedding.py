@@ -1,0 +1,79 @@
+"""A real language model finds memories by what they mean; other files are refused with a reason."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from swarm_consensus.features.recall.protocol.messages import Memory, Query
+from swarm_consensus.features.recall.store.database import ClaimedScore, MemoryStore
+from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
+from swarm_consensus.features.recall.store.errors import LanguageModelError
+
+MODEL = 'Xenova/all-MiniLM-L6-v2'
+TEXTS = (
+    'red box next to the shelf',
+    'the battery of robot_2 is low',
+    'somebody spilled oil at the gate',
+    'the door to the cold room is open',
+)
+
+
+@pytest.fixture(scope='module')
+def folder() -> Path:
+    try:
+        return model_folder(MODEL)
+    except LanguageModelError as error:
+        pytest.skip(str(error))
+
+
+@pytest.fixture
+def store(folder: Path, tmp_path: Path) -> Iterator[MemoryStore]:
+    store = MemoryStore(tmp_path / 'memories.db', {}, Embedder(folder), MODEL, 100)
+    store.add([Memory(0, 'note', text, 0) for text in TEXTS])
+    yield store
+    store.close()
+
+
+def best(store: MemoryStore, text: str) -> str:
+    found = store.search(Query(text), '', 0)
+    return TEXTS[found[0].number - 1] if found else ''
+
+
+def test_a_score_that_a_text_does_not_have_is_found_out(store: MemoryStore) -> None:
+    score = store.search(Query('a greasy spill'), '', 0)[0].score
+    claims = [
+        ClaimedScore('honest', TEXTS[2], score, False),
+        ClaimedScore('liar', TEXTS[1], score, False),
+    ]
+    assert store.overstated('a greasy spill', claims) == ('liar',)
+
+
+def test_other_words_for_the_same_find_it(store: MemoryStore) -> None:
+    questions = (
+        *('crimson crate', 'who has to charge'),
+        *('where is it slippery', 'what lets warm air in'),
+    )
+    assert [best(store, question) for question in questions] == list(TEXTS)
+    assert best(store, 'quantum chromodynamics') == ''
+
+
+def test_with_another_model_all_memories_are_found_anew(folder: Path, tmp_path: Path) -> None:
+    path = tmp_path / 'memories.db'
+    store = MemoryStore(path, {}, None, '', 100)
+    store.add([Memory(0, 'note', text, 0) for text in TEXTS])
+    store.close()
+    store = MemoryStore(path, {}, Embedder(folder), MODEL, 100)
+    assert best(store, 'crimson crate') == TEXTS[0]
+    store.close()
+
+
+def test_a_folder_without_a_model_is_refused_with_what_it_needs(tmp_path: Path) -> None:
+    with pytest.raises(LanguageModelError, match=r'needs tokenizer\.json and one of model\.onnx'):
+        Embedder(tmp_path)
+    (tmp_path / 'tokenizer.json').write_text('{}')
+    (tmp_path / 'model.onnx').write_text('no model')
+    with pytest.raises(LanguageModelError, match='is no sentence transformer'):
+        Embedder(tmp_path)

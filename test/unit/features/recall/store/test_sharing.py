@@ -1,0 +1,24 @@
+"""The rules for a kind of memories cover any spelling of it."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from swarm_consensus.features.recall.protocol.messages import Memory, Query
+from swarm_consensus.features.recall.store.database import MemoryStore
+from swarm_consensus.features.recall.store.sharing import KindRules
+
+
+@pytest.mark.parametrize('rule', ['door_code', 'Door_Code'])
+def test_another_spelling_is_neither_shared_nor_kept(tmp_path: Path, rule: str) -> None:
+    kinds = ('door_code', 'Door code', ' DOOR-CODE ', 'door_code\u200b', 'door')
+    rules = {rule: KindRules(shared=False, keep_ns=10)}
+    with closing(MemoryStore(tmp_path / 'memories', rules, None, '', 100)) as store:
+        numbers = store.add([Memory(0, kind, '4711', 1) for kind in kinds])
+        assert len(store.search(Query(), '', 2)) == len(kinds)
+        assert [each.number for each in store.search(Query(), 'other', 2)] == numbers[-1:]
+        assert [each.kind for each in store.shared('other', 0, 2)] == ['door']
+        assert store.forget(100) == len(kinds) - 1
