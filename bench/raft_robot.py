@@ -16,13 +16,13 @@ import sys
 import threading
 
 from bench.load import KEYS, VALUE, Load, serve
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.nodes.consensus_node import ConsensusNode
 from swarm_consensus.nodes.executor import run
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output, RobotStatus, StatusReport
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest, KeyValueResponse
 from swarm_consensus.storage.memory import MemoryDisk
 from swarm_consensus.storage.recovery import StorageLocation
 

@@ -19,7 +19,7 @@ import uuid
 
 from swarm_consensus.agents.texts import visible
 from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
-from swarm_consensus.protocols.keyvalue.operations import Item, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.protocols.values import value
 
 PREFIX = 'swarm_approvals/'

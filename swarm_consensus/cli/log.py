@@ -18,8 +18,8 @@ from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._kafka import kafka_target
 from swarm_consensus.cli._printing import escaped, print_json
-from swarm_consensus.cli.kv import shown
 from swarm_consensus.composition.quantities import read_time
+from swarm_consensus.features.keyvalue.cli import shown
 from swarm_consensus.protocols.json_text import json_text
 
 if TYPE_CHECKING:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._asking import ask, robot_actions
 from swarm_consensus.cli._printing import escaped, print_bytes
-from swarm_consensus.cli.kv import shown, value_of
+from swarm_consensus.features.keyvalue.cli import shown, value_of
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, SharedEvent, SharedItem, SharedOutcome

@@ -25,7 +25,6 @@ from swarm_consensus.client.errors import (
     SwarmClientError,
 )
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
-from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEventKind, KeyRange
 from swarm_consensus.client.mission_values import (
     MissionAnswer,
     MissionChange,
@@ -42,13 +41,19 @@ from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
 from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
+from swarm_consensus.features.keyvalue.client.values import (
+    KeyChange,
+    KeyEvent,
+    KeyEventKind,
+    KeyRange,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.messages import RobotMotion
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.protocols.crdt.kinds import SharedKind
 from swarm_consensus.protocols.crdt.operations import SharedItem
-from swarm_consensus.protocols.keyvalue.operations import Item, ResultStatus
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.raft.status import Role

@@ -22,8 +22,6 @@ from swarm_consensus.client.event_log_values import (
     record_from,
 )
 from swarm_consensus.client.given import carried
-from swarm_consensus.client.keyvalue import AsyncioKeyValueMethods, KeyValueMethods
-from swarm_consensus.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.client.log_consumers import Consumer
 from swarm_consensus.client.log_producers import Lanes
 from swarm_consensus.client.log_reader import LogReader
@@ -32,6 +30,8 @@ from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.client.twins import Twin, asked, awaited, unchanged
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S
+from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods, KeyValueMethods
 from swarm_consensus.nodes.matched_subscription import type_name
 from swarm_consensus.nodes.message_fields import utf8
 from swarm_consensus.nodes.stream_convert import page_from_response

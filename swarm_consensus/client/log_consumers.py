@@ -18,13 +18,13 @@ import uuid
 
 from swarm_consensus.client.errors import LockLostError, RecordsGoneError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import LogPage, LogRecord
-from swarm_consensus.client.keyvalue_values import KeyChange, KeyRange
-from swarm_consensus.client.locks import HANG_TIMEOUT_S, Lock
 from swarm_consensus.client.loops import Job, Loop, ended
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Lock
+from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyRange
+from swarm_consensus.features.keyvalue.protocol.operations import ResultStatus
 from swarm_consensus.nodes.runtime_requests import INACTIVE
 from swarm_consensus.protocols.event_log.records import Reason
-from swarm_consensus.protocols.keyvalue.operations import ResultStatus
 
 # Must be shorter than the client's resend interval.
 WAIT_S = 0.8

@@ -10,7 +10,6 @@ from typing import Any
 from swarm_consensus.client.errors import NoAnswerError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, keys_of
 from swarm_consensus.client.given import carried
-from swarm_consensus.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.client.log_consumers import Consumer
 from swarm_consensus.client.log_epochs import SHARED, Epochs
 from swarm_consensus.client.log_producers import Lanes
@@ -18,6 +17,7 @@ from swarm_consensus.client.log_reader import LogReader
 from swarm_consensus.client.loops import Deadline, Loop
 from swarm_consensus.client.shared_streams import RobotLog, SharedAppend, SharedStream, as_written
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S
 from swarm_consensus.nodes.stream_convert import channel_of
 from swarm_consensus.protocols.event_log.records import Reason, StreamPage, StreamRecord
 

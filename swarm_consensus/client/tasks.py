@@ -10,7 +10,6 @@ from rcl_interfaces.srv import GetParameters
 from swarm_consensus.client.answers import Answer, Outcome
 from swarm_consensus.client.follow import followed
 from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.keyvalue_values import KeyRange, key_range_from
 from swarm_consensus.client.loops import Loop
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
@@ -25,6 +24,7 @@ from swarm_consensus.client.twins import Twin, awaited, iterated, played
 from swarm_consensus.client.watches import WatchIterator
 from swarm_consensus.decision.task_data import data_key
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.values import KeyRange, key_range_from
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage

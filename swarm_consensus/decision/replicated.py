@@ -52,10 +52,10 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue.operations import Result, ResultStatus
-from swarm_consensus.protocols.keyvalue.store import KeyValueStore
-from swarm_consensus.protocols.keyvalue.watch import Event
 from swarm_consensus.protocols.missions.operations import MissionResult, MissionResultStatus
 from swarm_consensus.protocols.missions.table import Missions
 from swarm_consensus.protocols.sessions import SessionAdmission, Sessions, parse_request_id

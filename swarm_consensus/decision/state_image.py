@@ -8,10 +8,10 @@ from typing import Annotated, Any
 from swarm_consensus.decision.ledger import DecisionRow, LedgerImage, decision_of_row
 from swarm_consensus.decision.replicated_type import OperationOutcome
 from swarm_consensus.decision.types import Decision
+from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueImage
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue.operations import Result, ResultStatus
-from swarm_consensus.protocols.keyvalue.store import KeyValueImage
 from swarm_consensus.protocols.missions.operations import MissionResult, MissionResultStatus
 from swarm_consensus.protocols.missions.rows import MissionsImage
 from swarm_consensus.protocols.sessions import OUTCOMES_MAX, SessionRow

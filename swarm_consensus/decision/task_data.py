@@ -9,9 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 
-from swarm_consensus.protocols.keyvalue.operations import RESERVED_PREFIX, Delete, Put, ResultStatus
-from swarm_consensus.protocols.keyvalue.store import KeyValueStore
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    RESERVED_PREFIX,
+    Delete,
+    Put,
+    ResultStatus,
+)
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.tasks.book import TaskBook
 from swarm_consensus.protocols.tasks.operations import AddTask, TaskResult, TaskResultStatus
 from swarm_consensus.protocols.tasks.record import TaskRecord

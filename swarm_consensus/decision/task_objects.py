@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from swarm_consensus.decision.task_data import add_with_keys, data_key, object_key
+from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.allocation.values import ID_CHARACTERS_MAX
-from swarm_consensus.protocols.keyvalue.operations import Put, prefix_end
-from swarm_consensus.protocols.keyvalue.store import KeyValueStore
-from swarm_consensus.protocols.keyvalue.watch import Event
 from swarm_consensus.protocols.tasks.book import TaskBook
 from swarm_consensus.protocols.tasks.operations import (
     AddTaskAtObject,

@@ -6,8 +6,7 @@ from enum import Enum, IntEnum
 from typing import Annotated, final
 
 from swarm_consensus.decision.replicated_type import OperationCommand
-from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol.operations import (
     ELAPSED_MS_MAX,
     Delete,
     Grant,
@@ -17,6 +16,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Revoke,
     Transaction,
 )
+from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
 from swarm_consensus.protocols.missions.operations import AnyOperation
 from swarm_consensus.protocols.tasks.operations import (
     AddTask,

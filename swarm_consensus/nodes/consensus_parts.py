@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarm_consensus.features.keyvalue.node.services import KeyValueServices
 from swarm_consensus.features.recall.node.services import memory_services
 from swarm_consensus.features.stop.node.services import StopServices
 from swarm_consensus.nodes.belief_topics import BeliefTopics
-from swarm_consensus.nodes.keyvalue_services import KeyValueServices
 from swarm_consensus.nodes.membership_services import MembershipServices
 from swarm_consensus.nodes.mission_services import MissionServices
 from swarm_consensus.nodes.model_services import model_services

@@ -14,13 +14,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.messages import RangeRequest, RangeResponse
 from swarm_consensus.protocols.raft.quorum import majority
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.protocols.raft.status import RaftStatus, Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Notice, Output
-from swarm_consensus.runtime.keyvalue_events import RangeRequest, RangeResponse
 from swarm_consensus.runtime.log_members import LogMembers, members_command
 from swarm_consensus.runtime.membership_events import (
     TransferRequest,

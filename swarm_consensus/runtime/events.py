@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.features.keyvalue.protocol.watch import WatchEnded
 from swarm_consensus.protocols.gossip.swim.messages import MemberState
-from swarm_consensus.protocols.keyvalue.watch import WatchEnded
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput

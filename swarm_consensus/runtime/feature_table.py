@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.recall.runtime import RecallFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
@@ -11,7 +12,6 @@ from swarm_consensus.runtime.audit_feature import AuditFeature
 from swarm_consensus.runtime.events import FrameArrived, FramesOutOfReach, FrameUnreadable, Tuned
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
 from swarm_consensus.runtime.features import Feature
-from swarm_consensus.runtime.keyvalue_requests import KeyValueRequests
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.mission_feature import MissionFeature
 from swarm_consensus.runtime.model_feature import ModelFeature

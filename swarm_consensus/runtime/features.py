@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 from swarm_consensus.decision.replicated import Applied
 from swarm_consensus.decision.replicated_type import ReplicatedType
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.transport.guard import Receipt

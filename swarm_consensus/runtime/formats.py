@@ -16,12 +16,12 @@ from collections.abc import Iterable
 from typing import Annotated
 
 from swarm_consensus.decision.replicated import FORMAT_KEY, ReplicatedState
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
 from swarm_consensus.protocols.bounds import Bounds
-from swarm_consensus.protocols.keyvalue.operations import Expected, Put
 from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 
 # The first release has format 1. Types added by later formats are listed in wire.FORMATS.

@@ -1,8 +1,8 @@
-"""The leader's measurement of lease time (protocols/keyvalue/leases.py)."""
+"""The leader's measurement of lease time (features/keyvalue/protocol/leases.py)."""
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.keyvalue.operations import ELAPSED_MS_MAX
+from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX
 from swarm_consensus.runtime.config import MILLISECOND
 
 

@@ -8,15 +8,15 @@ boot are revoked immediately, so that dependent work does not have to wait.
 from __future__ import annotations
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol.operations import (
     Grant,
     KeepAlive,
     Result,
     ResultStatus,
     Revoke,
 )
+from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.keyvalue_requests import KEY_VALUE
 from swarm_consensus.runtime.proposals import Proposals
 
 RETRY_NS = SECOND // 5

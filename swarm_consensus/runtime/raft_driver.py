@@ -11,8 +11,8 @@ from operator import call
 
 from swarm_consensus.decision.replicated import Applied, ReplicatedState
 from swarm_consensus.decision.types import AnyCommand, Decision, Status, TimeCommand
-from swarm_consensus.protocols.keyvalue.operations import Result
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.operations import Result
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.raft.effects import (
     Effects,
     ProposalOutcome,

@@ -12,6 +12,7 @@ from random import Random
 from typing import Any, TypeVar
 
 from swarm_consensus.decision.replicated import ReplicatedState
+from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.entry import Restored
@@ -39,7 +40,6 @@ from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
 from swarm_consensus.runtime.feature_table import COMMANDS, FEATURES, REPLICATED_TYPES
 from swarm_consensus.runtime.features import Feature, with_own
 from swarm_consensus.runtime.formats import NEWEST_FORMAT, Formats, known_format
-from swarm_consensus.runtime.keyvalue_requests import KEY_VALUE
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.lease_clock import LeaseClock
 from swarm_consensus.runtime.log_members import LogMembers

@@ -16,6 +16,9 @@ from collections import deque
 from typing import get_args
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
+from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 from swarm_consensus.protocols.crdt.config import ReplicaConfig
 from swarm_consensus.protocols.crdt.effects import ReplicaEffects
 from swarm_consensus.protocols.crdt.kinds import Write as CrdtWrite
@@ -25,14 +28,11 @@ from swarm_consensus.protocols.crdt.messages import Message, Pull, StateDigest
 from swarm_consensus.protocols.crdt.operations import items_at, page
 from swarm_consensus.protocols.crdt.replica import Replica
 from swarm_consensus.protocols.crdt.settlement import Settlement
-from swarm_consensus.protocols.keyvalue.operations import Expected, Put
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import Feature
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
-from swarm_consensus.runtime.keyvalue_requests import KEY_VALUE
 from swarm_consensus.runtime.shared_events import (
     SharedInput,
     SharedReadRequest,

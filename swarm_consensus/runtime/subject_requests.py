@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from swarm_consensus.decision.replicated import Outcome
 from swarm_consensus.decision.types import Command, Decision, Level, Status, no_answer
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.admission import Admission
 from swarm_consensus.runtime.agreed_subjects import AgreedSubjects

@@ -12,15 +12,15 @@ from dataclasses import dataclass
 from random import Random
 
 from swarm_consensus.decision.types import ANY_REVISION, Decision, Status
-from swarm_consensus.protocols.keyvalue.operations import Expected, Put, key_after
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.keyvalue_events import (
+from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
     RangeRequest,
     RangeResponse,
 )
+from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put, key_after
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.subject_events import (
     DecisionReadRequest,
     DecisionReadResponse,

@@ -1,5 +1,5 @@
 """
-Mission timers, driven by committed time (protocols/keyvalue/leases.py).
+Mission timers, driven by committed time (features/keyvalue/protocol/leases.py).
 
 The next time step may cover an interval that started before a timer was set, so a timer starts at
 the first step after it is set. It fires up to two steps late, and never early.

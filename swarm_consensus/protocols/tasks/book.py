@@ -12,8 +12,8 @@ Invariants, and why they hold:
 3. If a multi-robot task loses a robot, the others stop before the task reopens. The holders of a
    cancelled task also stop first. Meanwhile the task is STOPPING.
 
-Committed time is the clock of the key-value leases (protocols/keyvalue/leases.py). Like a lease, a
-duty starts counting down at the first time advance after its renewal.
+Committed time is the clock of the key-value leases (features/keyvalue/protocol/leases.py). Like a
+lease, a duty starts counting down at the first time advance after its renewal.
 """
 
 from __future__ import annotations

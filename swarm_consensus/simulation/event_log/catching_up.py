@@ -11,6 +11,8 @@ from statistics import median
 
 from swarm_consensus.event_log.book import Key
 from swarm_consensus.event_log.transfers import OutgoingBatch
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.event_log.holders import holders
 from swarm_consensus.protocols.event_log.records import (
     Channel,
@@ -18,12 +20,10 @@ from swarm_consensus.protocols.event_log.records import (
     RecordAppend,
     StreamSettings,
 )
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest, KeyValueResponse
 from swarm_consensus.runtime.membership_events import TransferRequest
 from swarm_consensus.runtime.stream_feature import copy_sizes
 from swarm_consensus.simulation.event_log.robots import EPOCH_NS, RobotLogs

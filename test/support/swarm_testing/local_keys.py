@@ -5,11 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 
-from swarm_consensus.client.keyvalue_values import KeyChange, KeyEvent, KeyEventKind, KeyRange
-from swarm_consensus.client.locks import Lock, Renewal
 from swarm_consensus.client.loops import AsyncioLoop, Job
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.client.locks import Lock, Renewal
+from swarm_consensus.features.keyvalue.client.values import (
+    KeyChange,
+    KeyEvent,
+    KeyEventKind,
+    KeyRange,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     Expected,
     Grant,
@@ -20,8 +25,8 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Revoke,
     Transaction,
 )
-from swarm_consensus.protocols.keyvalue.store import KeyValueStore
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 
 # How long a client that is cut off waits for an answer.
 TIMEOUT_S = 0.1

@@ -11,12 +11,7 @@ from typing import TypeVar
 
 from swarm_consensus.decision.policy import Policy, quorum_of
 from swarm_consensus.decision.types import ANY_REVISION, Decision, Level
-from swarm_consensus.missions import Registry
-from swarm_consensus.protocols.keyvalue.operations import Operation
-from swarm_consensus.protocols.keyvalue.watch import Event
-from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
-from swarm_consensus.runtime.events import Output, StatusReport
-from swarm_consensus.runtime.keyvalue_events import (
+from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
     RangeRequest,
@@ -24,6 +19,11 @@ from swarm_consensus.runtime.keyvalue_events import (
     WatchNotification,
     WatchRequest,
 )
+from swarm_consensus.features.keyvalue.protocol.operations import Operation
+from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.missions import Registry
+from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.runtime.events import Output, StatusReport
 from swarm_consensus.runtime.membership_events import (
     TransferRequest,
     TransferResponse,

@@ -9,7 +9,7 @@ from swarm_testing.commands import swarm
 
 from swarm_consensus.agents.approvals import NO, YES, PendingApproval, questions_in
 from swarm_consensus.cli.approve import shown
-from swarm_consensus.protocols.keyvalue.operations import Item
+from swarm_consensus.features.keyvalue.protocol.operations import Item
 
 
 def item(value: bytes, index: int = 7) -> Item:

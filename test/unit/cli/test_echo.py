@@ -17,8 +17,8 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
 from swarm_consensus.protocols.allocation.values import Task
-from swarm_consensus.protocols.keyvalue.operations import Put, Transaction
 from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft.changes import encode_membership
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership

@@ -15,12 +15,12 @@ from swarm_testing.seeds import seeds
 from swarm_consensus.client import log_consumers, shared_log, shared_streams
 from swarm_consensus.client.errors import RecordsGoneError, RobotNotFoundError
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, record_from
-from swarm_consensus.client.keyvalue_values import KeyChange
 from swarm_consensus.client.loops import AsyncioLoop
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.decision.types import Status
 from swarm_consensus.event_log.errors import RefusedError
 from swarm_consensus.event_log.stream import Stream
+from swarm_consensus.features.keyvalue.client.values import KeyChange
 from swarm_consensus.protocols.event_log.records import (
     Channel,
     NewRecord,

@@ -13,8 +13,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, TaskEnd, task_worker
 from swarm_consensus.client.loops import AsyncioLoop
 from swarm_consensus.client.task_worker import ReportAnswer, TaskWorker
+from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.msg import Task, TaskOrder, WorkerState
-from swarm_consensus.protocols.keyvalue.operations import Item
 from swarm_consensus.srv import ReportTask
 
 DONE, FAILED, STOPPED = (

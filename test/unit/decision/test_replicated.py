@@ -20,7 +20,7 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     keyvalue_command,
 )
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol.operations import (
     Expected,
     Grant,
     KeepAlive,
@@ -28,7 +28,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Result,
     ResultStatus,
 )
-from swarm_consensus.protocols.keyvalue.watch import EventKind
+from swarm_consensus.features.keyvalue.protocol.watch import EventKind
 
 
 def command(

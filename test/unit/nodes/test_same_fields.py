@@ -8,9 +8,9 @@ import pytest
 from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.msg import KeyValueItem
 from swarm_consensus.nodes.same_fields import from_message, from_parameters, to_message
-from swarm_consensus.protocols.keyvalue.operations import Item
 from swarm_consensus.protocols.values import value
 from swarm_consensus.srv import ChangeMembership, Range
 

@@ -20,11 +20,11 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.decision.types import Level
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
 from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
 from swarm_consensus.protocols.raft.effects import Persist

@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm, policy
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.raft.messages import AppendEntries, SnapshotChunk
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import FlowNotification, StatusReport

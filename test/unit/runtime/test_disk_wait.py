@@ -16,14 +16,14 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import Swarm, names
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.agreement.records import Record
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.disk_wait import AttendedStorage
 from swarm_consensus.runtime.driver import Driver, MonotonicClock
 from swarm_consensus.runtime.events import Arrival, FrameArrived, Output, StatusReport
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest, KeyValueResponse
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.storage.port import Storage
 from swarm_consensus.storage.recovery import SqlitePlace, open_recovering

@@ -9,7 +9,8 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Outdated
 from swarm_consensus.runtime.formats import (
@@ -19,7 +20,6 @@ from swarm_consensus.runtime.formats import (
     SILENT_NS,
     KnownFormat,
 )
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.peer_tracker import Presence
 from swarm_consensus.runtime.wire import KNOWN_FORMAT_KIND, MESSAGES
 from swarm_consensus.simulation.network import Faults

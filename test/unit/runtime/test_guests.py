@@ -11,9 +11,15 @@ from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.messages import (
+    KeyValueRequest,
+    KeyValueResponse,
+    RangeRequest,
+    RangeResponse,
+)
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import (
     BeginMission,
@@ -24,12 +30,6 @@ from swarm_consensus.protocols.missions.operations import (
 from swarm_consensus.protocols.tasks.operations import AddTask, CancelTask, Operation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
-from swarm_consensus.runtime.keyvalue_events import (
-    KeyValueRequest,
-    KeyValueResponse,
-    RangeRequest,
-    RangeResponse,
-)
 from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
 from swarm_consensus.runtime.task_events import TaskGo, TaskRequest, TaskResponse, WorkerUpdate
 from swarm_consensus.runtime.task_settings import TaskSettings

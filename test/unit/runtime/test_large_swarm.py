@@ -10,9 +10,9 @@ from swarm_testing.virtual_gates import run_gates
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest, StopResponse
 from swarm_consensus.features.stop.protocol.messages import Motion
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.overlay import ring_neighbours
 from swarm_consensus.simulation.network import Faults

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.keyvalue.operations import ELAPSED_MS_MAX
+from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX
 from swarm_consensus.runtime.config import MILLISECOND, SECOND
 from swarm_consensus.runtime.lease_clock import LeaseClock
 

@@ -10,8 +10,8 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.tasks.operations import AddTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice

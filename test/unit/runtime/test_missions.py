@@ -7,6 +7,8 @@ from typing import Any
 import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.missions import (
     ANY_ROBOT,
     ActivityTimedOutError,
@@ -15,7 +17,6 @@ from swarm_consensus.missions import (
     Registry,
     Retry,
 )
-from swarm_consensus.protocols.keyvalue.operations import Put
 from swarm_consensus.protocols.missions.events import (
     ActivityLost,
     ActivityStarted,
@@ -27,7 +28,6 @@ from swarm_consensus.protocols.missions.events import (
 )
 from swarm_consensus.protocols.missions.operations import ForgetMission
 from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.keyvalue_events import KeyValueRequest
 from swarm_consensus.runtime.mission_events import (
     ActivityHeartbeat,
     MissionNotification,

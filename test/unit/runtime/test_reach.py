@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.runtime.events import Notice
 from swarm_consensus.simulation.network import Faults
 

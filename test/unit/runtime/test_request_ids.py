@@ -7,7 +7,7 @@ from random import Random
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.sessions import parse_request_id
 from swarm_consensus.runtime.config import MILLISECOND
 from swarm_consensus.runtime.request_ids import RequestIds

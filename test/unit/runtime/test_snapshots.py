@@ -13,8 +13,14 @@ import pytest
 
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import Command, Status, TimeCommand, keyvalue_command
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    Delete,
+    Grant,
+    KeepAlive,
+    Put,
+    Revoke,
+)
 from swarm_consensus.protocols import sessions as sessions_module
-from swarm_consensus.protocols.keyvalue.operations import Delete, Grant, KeepAlive, Put, Revoke
 from swarm_consensus.runtime.feature_table import COMMANDS
 from swarm_consensus.runtime.snapshots import SnapshotError, encode_state, restore_state
 

@@ -9,8 +9,8 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import MissionCommand, TimeCommand, keyvalue_command
+from swarm_consensus.features.keyvalue.protocol.operations import Grant, KeepAlive, Revoke
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue.operations import Grant, KeepAlive, Revoke
 from swarm_consensus.protocols.missions import bounds
 from swarm_consensus.protocols.missions.activity_policy import Delivery, Retry
 from swarm_consensus.protocols.missions.events import (

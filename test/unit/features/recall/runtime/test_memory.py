@@ -10,8 +10,8 @@ from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.decision import ledger as ledger_module
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue import watch as watch_module
-from swarm_consensus.protocols.keyvalue.operations import Put
+from swarm_consensus.features.keyvalue.protocol import watch as watch_module
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 HOUR = 3600.0  # s
 NAMES = 40

@@ -12,8 +12,18 @@ from swarm_testing.virtual_swarm import Swarm
 from swarm_consensus.decision import ledger as ledger_module
 from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
 from swarm_consensus.decision.types import Status, keyvalue_command
-from swarm_consensus.protocols.keyvalue import watch as watch_module
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.messages import (
+    KeyValueRequest,
+    KeyValueResponse,
+    TransactionRequest,
+    WatchAck,
+    WatchBegun,
+    WatchCancelled,
+    WatchNotification,
+    WatchRequest,
+)
+from swarm_consensus.features.keyvalue.protocol import watch as watch_module
+from swarm_consensus.features.keyvalue.protocol.operations import (
     Delete,
     Expected,
     Grant,
@@ -24,24 +34,14 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Transaction,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue.watch import EventKind, WatchEnd, WatchEnded
+from swarm_consensus.features.keyvalue.protocol.watch import EventKind, WatchEnd, WatchEnded
+from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.protocols.raft.config import RaftConfig
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.feature_table import COMMANDS
-from swarm_consensus.runtime.keyvalue_events import (
-    KeyValueRequest,
-    KeyValueResponse,
-    TransactionRequest,
-    WatchAck,
-    WatchBegun,
-    WatchCancelled,
-    WatchNotification,
-    WatchRequest,
-)
-from swarm_consensus.runtime.keyvalue_requests import KeyValueRequests
 from swarm_consensus.runtime.log_members import LogMembers
 from swarm_consensus.runtime.proposals import ID_USED, Proposals
 from swarm_consensus.runtime.request_ids import RequestIds

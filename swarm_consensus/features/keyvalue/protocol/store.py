@@ -7,10 +7,8 @@ from collections.abc import Sequence
 from itertools import chain, islice
 from typing import Annotated
 
-from swarm_consensus.protocols.bounds import SIGNED, Bounds
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue.leases import Leases
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol.leases import Leases
+from swarm_consensus.features.keyvalue.protocol.operations import (
     KEY_CHARACTERS_MAX,
     RESERVED_PREFIX,
     TTL_MS_MAX,
@@ -29,7 +27,9 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Revoke,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
+from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
+from swarm_consensus.protocols.bounds import SIGNED, Bounds
+from swarm_consensus.protocols.images import ImageError
 from swarm_consensus.protocols.values import value
 
 # Limits of the whole store; part of the state machine, so equal on every robot. With the sessions

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     Delete,
     Expected,
@@ -17,7 +17,7 @@ from swarm_consensus.protocols.keyvalue.operations import (
     ResultStatus,
     Revoke,
 )
-from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
+from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
 
 KEYS = ('a', 'a/1', 'a/2', 'b', 'b\0', 'é', '\U0001f916')
 

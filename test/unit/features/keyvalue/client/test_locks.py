@@ -10,11 +10,11 @@ import pytest
 from swarm_testing.local_keys import LocalKeys
 from swarm_testing.patience import WAIT_S
 
-from swarm_consensus.client import locks
 from swarm_consensus.client.errors import LockLostError
-from swarm_consensus.client.locks import Election, Lock
 from swarm_consensus.client.loops import AsyncioLoop
-from swarm_consensus.protocols.keyvalue.operations import Delete
+from swarm_consensus.features.keyvalue.client import locks
+from swarm_consensus.features.keyvalue.client.locks import Election, Lock
+from swarm_consensus.features.keyvalue.protocol.operations import Delete
 
 # Longer than a busy machine holds this process up: else a lock is lost.
 TTL_S = 2.0

@@ -11,13 +11,7 @@ from collections.abc import Callable
 from typing import Any, ClassVar
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.nodes import keyvalue_convert as convert
-from swarm_consensus.nodes.key_events import KeyEvents
-from swarm_consensus.nodes.node_part import NodePart, PartContext
-from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
-from swarm_consensus.protocols.keyvalue.watch import UNTAKEN_MAX, WatchEnded
-from swarm_consensus.runtime.driver import Driver
-from swarm_consensus.runtime.keyvalue_events import (
+from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
     RangeRequest,
@@ -28,6 +22,12 @@ from swarm_consensus.runtime.keyvalue_events import (
     WatchNotification,
     WatchRequest,
 )
+from swarm_consensus.features.keyvalue.node import convert
+from swarm_consensus.features.keyvalue.node.key_events import KeyEvents
+from swarm_consensus.features.keyvalue.protocol.watch import UNTAKEN_MAX, WatchEnded
+from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.runtime.driver import Driver
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
 # ID of the node's only watch, which feeds the topic; request IDs start at 1.

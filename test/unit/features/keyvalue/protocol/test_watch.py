@@ -7,9 +7,15 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.keyvalue import watch as watch_module
-from swarm_consensus.protocols.keyvalue.operations import prefix_end
-from swarm_consensus.protocols.keyvalue.watch import Event, EventKind, WatchEnd, WatchEnded, Watches
+from swarm_consensus.features.keyvalue.protocol import watch as watch_module
+from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
+from swarm_consensus.features.keyvalue.protocol.watch import (
+    Event,
+    EventKind,
+    WatchEnd,
+    WatchEnded,
+    Watches,
+)
 
 
 def put(index: int, key: str = 'k', value: bytes = b'') -> Event:

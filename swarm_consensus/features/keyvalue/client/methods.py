@@ -7,7 +7,15 @@ from collections.abc import Callable, Iterable, Mapping
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.client.given import carried, octets
-from swarm_consensus.client.keyvalue_values import (
+from swarm_consensus.client.limits import with_size
+from swarm_consensus.client.loops import Job
+from swarm_consensus.client.methods import ClientMethods
+from swarm_consensus.client.polling_future import PollingFuture
+from swarm_consensus.client.twins import Twin, asked, iterated, unchanged
+from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
+from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
     KeyEvent,
     KeyEventFilter,
@@ -15,17 +23,9 @@ from swarm_consensus.client.keyvalue_values import (
     key_change_from,
     key_range_from,
 )
-from swarm_consensus.client.limits import with_size
-from swarm_consensus.client.locks import HANG_TIMEOUT_S, Election, Lock, Renewal
-from swarm_consensus.client.loops import Job
-from swarm_consensus.client.methods import ClientMethods
-from swarm_consensus.client.polling_future import PollingFuture
-from swarm_consensus.client.twins import Twin, asked, iterated, unchanged
-from swarm_consensus.client.watches import Watch, WatchIterator, as_subscription
-from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.protocol.operations import ANY
 from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.msg import KeyOperation
-from swarm_consensus.protocols.keyvalue.operations import ANY
 from swarm_consensus.srv import KeyValue, Range, Transaction
 
 # Matches the number of changes that consensus_node keeps for late subscribers by default.

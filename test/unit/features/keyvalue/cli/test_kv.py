@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from swarm_consensus.cli import kv
-from swarm_consensus.protocols.keyvalue.operations import Item
+from swarm_consensus.features.keyvalue import cli as kv
+from swarm_consensus.features.keyvalue.protocol.operations import Item
 
 
 def parsed(*words: str) -> argparse.Namespace:

@@ -3,8 +3,13 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.keyvalue.operations import Item, Operation, Result, Transaction
-from swarm_consensus.protocols.keyvalue.watch import Event
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    Item,
+    Operation,
+    Result,
+    Transaction,
+)
+from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

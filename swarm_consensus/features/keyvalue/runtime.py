@@ -8,21 +8,7 @@ from typing import get_args
 
 from swarm_consensus.decision.replicated import EXPIRED
 from swarm_consensus.decision.types import Status, TransactionCommand, keyvalue_command
-from swarm_consensus.protocols.keyvalue.operations import (
-    RESERVED_PREFIX,
-    Delete,
-    KeyOperation,
-    Operation,
-    Put,
-    Result,
-    ResultStatus,
-    Transaction,
-)
-from swarm_consensus.protocols.keyvalue.watch import Event, Watches
-from swarm_consensus.runtime.core import Core
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.keyvalue_events import (
+from swarm_consensus.features.keyvalue.messages import (
     KeyValueInput,
     KeyValueRequest,
     KeyValueResponse,
@@ -34,6 +20,20 @@ from swarm_consensus.runtime.keyvalue_events import (
     WatchNotification,
     WatchRequest,
 )
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    RESERVED_PREFIX,
+    Delete,
+    KeyOperation,
+    Operation,
+    Put,
+    Result,
+    ResultStatus,
+    Transaction,
+)
+from swarm_consensus.features.keyvalue.protocol.watch import Event, Watches
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.features import NEVER, Feature
 from swarm_consensus.runtime.proposals import (
     TIMEOUT_NEEDED,
     TOO_MANY_WAIT,

@@ -9,10 +9,9 @@ from keyvalue_twin import KEYS, TwinStore, random_operation
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.keyvalue import leases as leases_module
-from swarm_consensus.protocols.keyvalue import store as store_module
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.protocol import leases as leases_module
+from swarm_consensus.features.keyvalue.protocol import store as store_module
+from swarm_consensus.features.keyvalue.protocol.operations import (
     ELAPSED_MS_MAX,
     KEY_CHARACTERS_MAX,
     TTL_MS_MAX,
@@ -29,8 +28,9 @@ from swarm_consensus.protocols.keyvalue.operations import (
     key_after,
     prefix_end,
 )
-from swarm_consensus.protocols.keyvalue.store import KeyValueStore
-from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
+from swarm_consensus.protocols.images import ImageError
 
 
 class Log:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.cli import kv
 from swarm_consensus.client.errors import NoAnswerError
 from swarm_consensus.client.given import carried
-from swarm_consensus.client.keyvalue_values import (
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue import cli as kv
+from swarm_consensus.features.keyvalue.client.values import (
     KeyEvent,
     KeyEventFilter,
     KeyEventKind,
@@ -15,10 +16,9 @@ from swarm_consensus.client.keyvalue_values import (
     key_event_from,
     key_range_from,
 )
-from swarm_consensus.decision.types import Status
-from swarm_consensus.msg import KeyEvent as KeyEventMessage
-from swarm_consensus.nodes import keyvalue_convert as convert
-from swarm_consensus.protocols.keyvalue.operations import (
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
+from swarm_consensus.features.keyvalue.node import convert
+from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
     Delete,
     Expected,
@@ -31,8 +31,8 @@ from swarm_consensus.protocols.keyvalue.operations import (
     Revoke,
     key_after,
 )
-from swarm_consensus.protocols.keyvalue.watch import Event, EventKind
-from swarm_consensus.runtime.keyvalue_events import KeyValueResponse, RangeResponse
+from swarm_consensus.features.keyvalue.protocol.watch import Event, EventKind
+from swarm_consensus.msg import KeyEvent as KeyEventMessage
 from swarm_consensus.srv import KeyValue, Range
 
 PUT, COMPACTED = KeyEventKind.PUT, KeyEventKind.COMPACTED
