@@ -40,7 +40,7 @@ MODULES = {
     'lossy': 'bench.lossy',
     'stop': 'bench.features.stop.stop',
     'agreement_rounds': 'bench.agreement_rounds',
-    'shared_state': 'bench.shared_state',
+    'shared_state': 'bench.features.shared_state.shared_state',
     'fusion_rounds': 'bench.fusion_rounds',
     'traffic': 'bench.traffic',
     'radio': 'bench.radio',

@@ -35,7 +35,6 @@ from swarm_consensus.client.mission_values import (
 )
 from swarm_consensus.client.models import Contribution, Merged, ModelParameters
 from swarm_consensus.client.objects import MapObject, ObjectChange, ObjectChangeKind, ObjectList
-from swarm_consensus.client.shared_values import SharedEvent, SharedOutcome, SharedReading
 from swarm_consensus.client.swarm_client import SwarmClient
 from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
 from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
@@ -49,11 +48,16 @@ from swarm_consensus.features.keyvalue.client.values import (
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
+from swarm_consensus.features.shared_state.client.values import (
+    SharedEvent,
+    SharedOutcome,
+    SharedReading,
+)
+from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
+from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.messages import RobotMotion
 from swarm_consensus.features.stop.protocol.messages import Motion
-from swarm_consensus.protocols.crdt.kinds import SharedKind
-from swarm_consensus.protocols.crdt.operations import SharedItem
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.raft.status import Role

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.decision.types import Level
+from swarm_consensus.features.shared_state.runtime.records import split_records
 from swarm_consensus.protocols.agreement.agreement import Agreement
 from swarm_consensus.protocols.agreement.config import AgreementConfig
 from swarm_consensus.protocols.agreement.effects import (
@@ -29,7 +30,6 @@ from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output
 from swarm_consensus.runtime.features import NEVER, Feature
-from swarm_consensus.runtime.shared_records import split_records
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.runtime.wire import MESSAGES, RECORDS
 from swarm_consensus.storage.errors import StorageFull

@@ -12,8 +12,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from swarm_consensus.features.shared_state.protocol.messages import Pull, StateDigest
 from swarm_consensus.protocols.agreement import messages as agreement
-from swarm_consensus.protocols.crdt.messages import Pull, StateDigest
 from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,

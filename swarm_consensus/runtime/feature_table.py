@@ -6,6 +6,7 @@ from typing import Any
 
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.recall.runtime import RecallFeature
+from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.audit_feature import AuditFeature
@@ -16,7 +17,6 @@ from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
 from swarm_consensus.runtime.mission_feature import MissionFeature
 from swarm_consensus.runtime.model_feature import ModelFeature
 from swarm_consensus.runtime.object_feature import ObjectFeature
-from swarm_consensus.runtime.shared_feature import SharedFeature
 from swarm_consensus.runtime.stream_feature import StreamFeature
 from swarm_consensus.runtime.subject_requests import SubjectRequests
 from swarm_consensus.runtime.task_feature import TaskFeature

@@ -30,12 +30,20 @@ from swarm_consensus.decision.types import (
     TransactionCommand,
 )
 from swarm_consensus.features.recall.protocol.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
+from swarm_consensus.features.shared_state.protocol.messages import (
+    MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
+)
+from swarm_consensus.features.shared_state.protocol.messages import (
+    Delta,
+    Dots,
+    Pull,
+    Pulled,
+    StateDigest,
+)
 from swarm_consensus.features.stop.protocol.messages import HoldNews, StopNews
 from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
 from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
-from swarm_consensus.protocols.crdt.messages import MESSAGE_TYPES as CRDT_MESSAGE_TYPES
-from swarm_consensus.protocols.crdt.messages import Delta, Dots, Pull, Pulled, StateDigest
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim

@@ -21,10 +21,11 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 from swarm_consensus.cli.main import main
 from swarm_consensus.decision.types import Level
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.features.shared_state.messages import SharedRequest
+from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
 from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.crdt.operations import Action, SharedOperation
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
 from swarm_consensus.protocols.raft.effects import Persist
@@ -44,7 +45,6 @@ from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Notice, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.shared_events import SharedRequest
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.runtime.task_events import TaskRequest, WorkerUpdate
 from swarm_consensus.simulation import world as world_module

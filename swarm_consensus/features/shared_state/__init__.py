@@ -1,0 +1,1 @@
+"""The shared state; see README.md."""

@@ -1,0 +1,223 @@
+"""The shared state of the swarm, as `SwarmClient.shared`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from rclpy.callback_groups import CallbackGroup
+
+from swarm_consensus.client.given import carried, octets
+from swarm_consensus.client.methods import ClientMethods
+from swarm_consensus.client.polling_future import PollingFuture
+from swarm_consensus.client.twins import Twin, awaited, iterated
+from swarm_consensus.client.watches import Watch, WatchIterator
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.shared_state.client.values import (
+    SharedEvent,
+    SharedEventFilter,
+    SharedOutcome,
+    SharedReading,
+    outcome_from,
+    reading_from,
+)
+from swarm_consensus.msg import SharedEvent as SharedEventMessage
+from swarm_consensus.srv import SharedChange, SharedRead
+
+# Matches the default backlog that consensus_node keeps for a slow subscriber.
+EVENTS_DEPTH = 1000
+
+
+class SharedState(ClientMethods):
+    """
+    `SwarmClient` methods for the shared state: registers, sets and counters by key.
+
+    A change is acknowledged once it is durable on the queried robot, regardless of connectivity;
+    the other robots receive it immediately or when they reconnect. Concurrent changes are merged by
+    each type's rules (docs/fused.md), with the same result everywhere. A key can hold one value of
+    each type.
+
+    Each change is applied once, however often it is sent; after UNKNOWN, retry it with the same
+    request id.
+    """
+
+    # -- changes -----------------------------------------------------------------------------------
+
+    def put(
+        self, key: str, value: bytes | str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """
+        Set a last-writer-wins register.
+
+        :param value: bytes, or a string, which is stored as UTF-8.
+        :param timeout: seconds until the status becomes UNKNOWN.
+        :param request_id: a change is applied once per id, however often it is sent; empty
+            generates a new id.
+        :returns: the `SharedOutcome`.
+        :raises ValueError: the key contains a NUL character.
+        """
+        return self._change(SharedChange.Request.PUT, key, value, 0, timeout, request_id)
+
+    def assign(
+        self, key: str, value: bytes | str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """Set a multi-value register, which keeps all concurrent values; see `put`."""
+        return self._change(SharedChange.Request.ASSIGN, key, value, 0, timeout, request_id)
+
+    def add(
+        self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """Add an element to an add-wins set; see `put`."""
+        return self._change(SharedChange.Request.ADD, key, element, 0, timeout, request_id)
+
+    def discard(
+        self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """Remove an element from an add-wins set; a concurrent addition wins."""
+        return self._change(SharedChange.Request.DISCARD, key, element, 0, timeout, request_id)
+
+    def grow(
+        self, key: str, element: bytes | str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """Add an element to a grow-only set; see `put`."""
+        return self._change(SharedChange.Request.GROW, key, element, 0, timeout, request_id)
+
+    def increment(
+        self, key: str, amount: int = 1, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """
+        Add to a counter; the amount may be negative. See `put`.
+
+        :param request_id: the increment is applied once per id, even if it is retried on another
+            robot.
+        """
+        return self._change(SharedChange.Request.INCREMENT, key, b'', amount, timeout, request_id)
+
+    def remove(
+        self, key: str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SharedOutcome]:
+        """
+        Remove a key, or all keys known to this robot under a prefix that ends with '/'.
+        """
+        return self._change(SharedChange.Request.REMOVE, key, b'', 0, timeout, request_id)
+
+    def _change(
+        self,
+        operation: int,
+        key: str,
+        value: bytes | str,
+        amount: int,
+        timeout: float,
+        request_id: str,
+    ) -> PollingFuture[SharedOutcome]:
+        return self._connection.ask(
+            SharedChange,
+            'shared_change',
+            SharedChange.Request(
+                operation=operation,
+                key=carried(key),
+                value=octets(value),
+                amount=amount,
+                request_id=self._connection.request_id(request_id),
+            ),
+            convert=outcome_from,
+            otherwise=lambda why: SharedOutcome(
+                Status.UNKNOWN, f'{why}; it may yet be done', False
+            ),
+            timeout=timeout,
+            # No failover: except for counters, request ids are deduplicated only per robot.
+            anywhere=False,
+        )
+
+    # -- reading ------------------------------------------------------------------------------
+
+    def get(self, key: str, *, timeout: float = 2.0) -> PollingFuture[SharedReading]:
+        """
+        Read a key from the robot's local state.
+
+        :returns: the `SharedReading`; its properties give the values by type.
+        :raises ValueError: the key is empty or contains a NUL character.
+        """
+        if not key:
+            raise ValueError('the key is empty; list() reads all keys')
+        return self._read(SharedRead.Request(key=carried(key), count_max=1), timeout)
+
+    def list(
+        self, prefix: str = '', *, after: str = '', count_max: int = 1000, timeout: float = 2.0
+    ) -> PollingFuture[SharedReading]:
+        """
+        Read the keys that start with `prefix`, in order, from the robot's local state.
+
+        :param after: exclusive lower bound, normally the last key of the previous page.
+        :param count_max: maximum number of keys per page; a page is also limited to 1 MB of values.
+        """
+        return self._read(
+            SharedRead.Request(prefix=carried(prefix), after=carried(after), count_max=count_max),
+            timeout,
+        )
+
+    def _read(self, request: SharedRead.Request, timeout: float) -> PollingFuture[SharedReading]:
+        return self._connection.ask(
+            SharedRead,
+            'shared_read',
+            request,
+            convert=reading_from,
+            otherwise=lambda why: SharedReading(Status.UNKNOWN, why),
+            timeout=timeout,
+        )
+
+    # -- watching -----------------------------------------------------------------------------
+
+    def on_change(self, prefix: str, callback: Callable[[SharedEvent], object]) -> Watch:
+        """
+        Call a function with a key's new content after each change that the robot receives.
+
+        Rapid changes to one key are coalesced into one event. Use `list` to get the initial
+        content, and again after missed events (`SharedEvent.missed`).
+
+        :param callback: plain function; runs in the default callback group of the node.
+        :returns: the subscription; `close()` ends it.
+        """
+        return self._watch(callback, self._connection.node.default_callback_group, prefix)
+
+    def changes(self, prefix: str = '') -> WatchIterator[SharedEvent]:
+        """
+        Iterate over changes as the robot receives them; see `on_change`.
+
+        :raises OverrunError: during iteration, if the program is too slow; list the keys again.
+        """
+        return self._connection.stream(lambda push, group: self._watch(push, group, prefix))
+
+    def _watch(
+        self, callback: Callable[[SharedEvent], object], group: CallbackGroup, prefix: str
+    ) -> Watch:
+        chosen = SharedEventFilter(carried(prefix))
+        known = self._connection.known(chosen.take, 'a change of the shared state')
+
+        def receive(message: SharedEventMessage) -> None:
+            for event in known(message) or ():
+                callback(event)
+
+        return self._connection.listen(
+            SharedEventMessage,
+            'shared_events',
+            receive,
+            group,
+            depth=EVENTS_DEPTH,
+            latched=False,
+            moved=lambda: callback(chosen.moved()),
+        )
+
+
+class AsyncioSharedState(Twin):
+    """`SharedState` for asyncio programs."""
+
+    put = awaited(SharedState.put)
+    assign = awaited(SharedState.assign)
+    add = awaited(SharedState.add)
+    discard = awaited(SharedState.discard)
+    grow = awaited(SharedState.grow)
+    increment = awaited(SharedState.increment)
+    remove = awaited(SharedState.remove)
+    get = awaited(SharedState.get)
+    list = awaited(SharedState.list)
+    changes = iterated(SharedState.changes)

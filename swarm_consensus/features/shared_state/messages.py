@@ -1,0 +1,114 @@
+"""Runtime inputs and outputs of the shared state."""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.shared_state.protocol.operations import SharedItem, SharedOperation
+from swarm_consensus.protocols.values import value
+from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
+
+
+@value
+class SharedRequest(FeatureInput):
+    """
+    Local request to change the shared state.
+
+    :param request_id: idempotency key; '' disables deduplication.
+    """
+
+    key: int
+    operation: SharedOperation
+    timeout_ns: int
+    request_id: str = ''
+
+
+@value
+class SharedReadRequest(FeatureInput):
+    """
+    Local request to read the shared state.
+
+    :param name: key to read; '' reads the keys that start with `prefix` and sort after `after`.
+    """
+
+    key: int
+    name: str
+    prefix: str = ''
+    after: str = ''
+    count_max: int = 1
+
+
+@value
+class SharedWatchRequest(FeatureInput):
+    """Local request to watch future changes of the shared keys that start with `prefix`."""
+
+    key: int
+    prefix: str
+
+
+@value
+class SharedWatchAck(FeatureInput):
+    """Acknowledgement of `count` watch events, which frees capacity for as many more."""
+
+    key: int
+    count: int
+
+
+@value
+class SharedWatchCancelled(FeatureInput):
+    """Cancellation of a watch; it has no response."""
+
+    key: int
+
+
+SharedInput = (
+    SharedRequest | SharedReadRequest | SharedWatchRequest | SharedWatchAck | SharedWatchCancelled
+)
+
+
+@value
+class SharedResponse(FeatureOutput):
+    """
+    Response to a SharedRequest; always sent.
+
+    :param status: DECIDED if the change is applied and persisted locally; REFUSED if it is not
+        applied; UNKNOWN if it was not persisted in time but still may be.
+    :param found: False if there was nothing to remove.
+    """
+
+    key: int
+    status: Status
+    reason: str
+    found: bool = True
+
+
+@value
+class SharedReadResponse(FeatureOutput):
+    """
+    Response to a SharedReadRequest; always sent.
+
+    :param more: whether more keys follow the last item.
+    """
+
+    key: int
+    items: tuple[SharedItem, ...]
+    more: bool = False
+
+
+@value
+class SharedKeyChange:
+    """Current value of a changed shared key; no items means that it was removed."""
+
+    key: str
+    items: tuple[SharedItem, ...]
+
+
+@value
+class SharedNotification(FeatureOutput):
+    """
+    Current values of the changed keys of a watch; must be acknowledged with SharedWatchAck.
+
+    Several changes to one key are merged into one event.
+    """
+
+    key: int
+    events: tuple[SharedKeyChange, ...]

@@ -1,0 +1,1 @@
+"""Runtime behaviour of the shared state. Imports no ROS."""

@@ -1,0 +1,383 @@
+"""
+Shared state on one robot: the replica, local requests, persistence and departed robots.
+
+A local write is acknowledged, and sent to peers, only once it is persisted here. It does not wait
+for any peer, so a disconnected robot keeps working. While the disk is full, local writes are
+refused, and peers' writes are persisted once space is available.
+
+Departed robots are settled through the replicated log
+(features/shared_state/protocol/settlement.py): the leader puts the record into the committed
+key-value store under SETTLED_KEY, provided that the key holds the previous level. Without a quorum
+no robot is settled, but nothing else is blocked.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from typing import get_args
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.protocol.operations import Expected, Put
+from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
+from swarm_consensus.features.shared_state.messages import (
+    SharedInput,
+    SharedReadRequest,
+    SharedReadResponse,
+    SharedRequest,
+    SharedResponse,
+    SharedWatchAck,
+    SharedWatchRequest,
+)
+from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
+from swarm_consensus.features.shared_state.protocol.effects import ReplicaEffects
+from swarm_consensus.features.shared_state.protocol.kinds import Write as CrdtWrite
+from swarm_consensus.features.shared_state.protocol.local_writes import WriteRefusedError
+from swarm_consensus.features.shared_state.protocol.messages import (
+    MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
+)
+from swarm_consensus.features.shared_state.protocol.messages import Message, Pull, StateDigest
+from swarm_consensus.features.shared_state.protocol.operations import items_at, page
+from swarm_consensus.features.shared_state.protocol.replica import Replica
+from swarm_consensus.features.shared_state.protocol.settlement import Settlement
+from swarm_consensus.features.shared_state.runtime.records import (
+    SETTLEMENTS,
+    records_of,
+    restored,
+    split_records,
+)
+from swarm_consensus.features.shared_state.runtime.watches import SharedWatches
+from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import Feature
+from swarm_consensus.storage.errors import StorageFull
+from swarm_consensus.transport.errors import EncodeError, MalformedError
+from swarm_consensus.transport.frame import TrafficClass
+from swarm_consensus.transport.guard import Receipt
+
+SHARED_MESSAGES = CRDT_MESSAGE_TYPES
+# Key of the latest settlement record in the committed key-value store; its version is the level.
+SETTLED_KEY = 'swarm_consensus/shared_state/settled'
+# Request key of this robot's settlement proposal; user request keys are never negative.
+PROPOSAL = -1
+REQUEST_ID_CHARACTERS_MAX = 256
+# From this format on, robots exchange the ids of completed counter requests, up to REQUESTS_MAX per
+# swarm.
+REQUESTS_FORMAT = 9
+REQUESTS_MAX = 2048
+# Maximum number of pending writes; further writes are refused.
+WAITING_MAX = 4096
+# Limits of one read response; the reader continues after the last key.
+READ_COUNT_MAX = 10_000
+READ_BYTES_MAX = 1_000_000
+# Timeout for the complete answer to a pull; at least one digest interval is used.
+PULL_TIMEOUT_NS = SECOND // 2
+# Bytes of a frame reserved for message overhead.
+FRAME_OVERHEAD_BYTES = 2_000
+# Digest intervals between checks. A departed robot is settled if nothing new arrived from it
+# between two checks.
+LOOK_DIGESTS = 20
+# Maximum number of keys listed in a notice.
+NAMED_MAX = 10
+
+
+def replica_config(config: RuntimeConfig) -> ReplicaConfig:
+    """Return the settings of the replica."""
+    digest_ticks = max(1, config.shared_digest_ns // config.tick_ns)
+    return ReplicaConfig(
+        robot=config.robot,
+        others=tuple(robot for robot in config.robots if robot != config.robot),
+        digest_ticks=digest_ticks,
+        pull_ticks=max(1, digest_ticks // 5),
+        pull_timeout_ticks=max(digest_ticks, PULL_TIMEOUT_NS // config.tick_ns),
+        flush_ticks=max(1, digest_ticks // 2),
+        listen_ticks=2 * digest_ticks,
+        value_bytes_max=config.value_bytes_max,
+        bytes_max=config.shared_bytes_max,
+        message_bytes_max=config.frame_bytes_max - FRAME_OVERHEAD_BYTES,
+        ahead_ms_max=max(1, config.shared_ahead_ns // MILLISECOND),
+        requests_max=max(1, REQUESTS_MAX // len(config.robots)),
+    )
+
+
+class SharedFeature(Feature):
+    """Runtime feature for the shared state."""
+
+    requests = get_args(SharedInput)
+    messages = SHARED_MESSAGES
+    needs_disk = False
+
+    def __init__(self, core: Core) -> None:
+        self._config = config = core.config
+        self._raft = core.raft
+        self._state = core.state
+        self._members = core.members
+        self._sender = core.sender
+        self._proposals = core.proposals
+        self._storage = core.storage
+        # Origin of the timestamps that order concurrent writes: milliseconds since 1970, if the
+        # clock was correct.
+        self._origin_ms = core.incarnation - core.now_ns // MILLISECOND
+        _, records = split_records(core.records)
+        image, self._requests = restored(records)
+        self.replica = Replica(
+            replica_config(config), core.incarnation, core.random_for('shared'), image
+        )
+        self._watches = SharedWatches()
+        # Writes waiting for the replica to become ready, and applied writes that are not persisted
+        # yet.
+        self._early: deque[tuple[SharedRequest, int]] = deque()
+        self._waiting: dict[int, tuple[int, bool]] = {}
+        self._held: ReplicaEffects | None = None
+        # Whether anything has happened since the effects were last taken.
+        self._stirred = True
+        self._version = 0
+        self._look_period_ns = LOOK_DIGESTS * config.shared_digest_ns
+        self._look_ns = core.now_ns + self._look_period_ns
+        self._looked: Settlement | None = None
+
+    @property
+    def held(self) -> bool:
+        """Return whether writes are blocked because the disk is full."""
+        return self._held is not None
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until a timer may be due."""
+        if self._held is not None or self._early or self._waiting:
+            return 1
+        return self.replica.idle_ticks
+
+    def dropped(self) -> dict[str, int]:
+        """Return the number of dropped messages by reason."""
+        return {f'SHARED_{name}': count for name, count in self.replica.dropped.items()}
+
+    # -- users ------------------------------------------------------------------------------------
+
+    def handle(self, request: SharedInput, now_ns: int, outputs: list[Output]) -> None:
+        """Process a request; reads are answered immediately."""
+        self._stirred = True
+        if isinstance(request, SharedRequest):
+            self._change(request, self._sender.overloaded(TrafficClass.BELIEF), now_ns, outputs)
+        elif isinstance(request, SharedReadRequest):
+            outputs.append(self._read(request))
+        elif isinstance(request, SharedWatchRequest):
+            if not self._watches.add(request.key, request.prefix):
+                outputs.append(Notice('too many watches of the shared state', warning=True))
+        elif isinstance(request, SharedWatchAck):
+            self._watches.taken(request.key, request.count)
+        else:
+            self._watches.cancel(request.key)
+
+    def _change(
+        self, request: SharedRequest, overloaded: str, now_ns: int, outputs: list[Output]
+    ) -> None:
+        reason = overloaded
+        found = self._requests.outcome(request.request_id)
+        if request.timeout_ns <= 0:
+            reason = 'the timeout must be greater than 0 s'
+        elif len(request.request_id) > REQUEST_ID_CHARACTERS_MAX:
+            reason = f'the request id has more than {REQUEST_ID_CHARACTERS_MAX} characters'
+        elif found is not None:
+            # Duplicate request; the original write may not be persisted yet.
+            self._waiting[request.key] = (now_ns + request.timeout_ns, found)
+            return
+        elif self._held is not None:
+            reason = 'the disk of this robot is full'
+        elif len(self._early) + len(self._waiting) >= WAITING_MAX:
+            reason = 'too many requests wait at this robot; try again later'
+        if reason:
+            outputs.append(SharedResponse(request.key, Status.REFUSED, reason))
+        elif self._early or not self.replica.ready:
+            self._early.append((request, now_ns + request.timeout_ns))
+        else:
+            self._do(request, now_ns + request.timeout_ns, now_ns, outputs)
+
+    def _do(
+        self, request: SharedRequest, deadline_ns: int, now_ns: int, outputs: list[Output]
+    ) -> None:
+        if self._requests.outcome(request.request_id) is not None:
+            self._change(request, '', now_ns, outputs)
+            return
+        known = self._state.format >= REQUESTS_FORMAT
+        request_id = request.request_id if known else ''
+        try:
+            now_ms = self._milliseconds(now_ns)
+            found = self.replica.apply(request.operation, now_ms, request_id)
+        except WriteRefusedError as error:
+            outputs.append(SharedResponse(request.key, Status.REFUSED, str(error)))
+            return
+        if request.request_id:
+            self._requests.done(request.request_id, found)
+        self._waiting[request.key] = (deadline_ns, found)
+
+    def _read(self, request: SharedReadRequest) -> SharedReadResponse:
+        state = self.replica.state
+        if request.name:
+            return SharedReadResponse(request.key, items_at(state, request.name))
+        count_max = min(request.count_max, READ_COUNT_MAX)
+        items, more = page(state, request.prefix, request.after, count_max, READ_BYTES_MAX)
+        return SharedReadResponse(request.key, items, more)
+
+    def expire(self, now_ns: int, outputs: list[Output]) -> None:
+        """Expire the requests whose deadline has passed."""
+        if not self._early and not self._waiting:
+            return
+        while self._early and self._early[0][1] <= now_ns:
+            request, _ = self._early.popleft()
+            reason = 'this robot has not heard yet how the shared state stands'
+            outputs.append(SharedResponse(request.key, Status.REFUSED, reason))
+        late = [key for key, (deadline_ns, _) in self._waiting.items() if deadline_ns <= now_ns]
+        for key in late:
+            del self._waiting[key]
+            reason = 'the disk of this robot is full; it may yet be done'
+            outputs.append(SharedResponse(key, Status.UNKNOWN, reason))
+
+    def _milliseconds(self, now_ns: int) -> int:
+        return self._origin_ms + now_ns // MILLISECOND
+
+    # -- peers -------------------------------------------------------------------------------------
+
+    def receive(
+        self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process a shared state message from a peer."""
+        if isinstance(message, Pull) and self._sender.waits(TrafficClass.BULK):
+            # Earlier answers are still waiting for the byte budget; the peer will pull again.
+            self.replica.dropped['BUSY'] += 1
+        elif self._held is None:
+            self._stirred = True
+            self.replica.receive(receipt.sender, message, self._milliseconds(now_ns))
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """
+        Advance the timers by `ticks`.
+
+        :param ticks_max: maximum number of ticks to catch up on after a pause.
+        """
+        if self._held is not None or self.replica.pass_time(min(ticks, ticks_max)) or self._early:
+            self._stirred = True
+
+    def look_around(self) -> None:
+        """Schedule an early comparison with the peers because a robot has reconnected."""
+        self._stirred = True
+        self.replica.look_around()
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Execute the replica's effects in the required order."""
+        if not self._stirred and self._held is None:
+            return
+        self._stirred = False
+        while self._early and self.replica.ready and self._held is None:
+            request, deadline_ns = self._early.popleft()
+            self._do(request, deadline_ns, now_ns, outputs)
+        while True:
+            effects = self._held or self.replica.take_effects()
+            if effects is None:
+                break
+            if not self._keep(effects, outputs):
+                return
+            for send in effects.send:
+                if send.to:
+                    self._sender.offer(send.message, (send.to,), in_class=TrafficClass.BULK)
+                elif isinstance(send.message, StateDigest):
+                    self._sender.gossip_later(send.message)
+                else:
+                    self._sender.offer(send.message)
+            if effects.changed:
+                self._watches.changed(effects.changed)
+            _tell_lost(effects, outputs)
+        for key, (_, found) in self._waiting.items():
+            outputs.append(SharedResponse(key, Status.DECIDED, '', found))
+        self._waiting.clear()
+        outputs += self._watches.take(lambda key: items_at(self.replica.state, key))
+
+    def _keep(self, effects: ReplicaEffects, outputs: list[Output]) -> bool:
+        """Persist the effects before anything is sent; return whether that succeeded."""
+        if effects.keep is not None:
+            try:
+                records = records_of(effects.keep)
+                self._storage.write_records((*records, *self._requests.unkept))
+                self._requests.kept()
+            except StorageFull as error:
+                if self._held is None:
+                    outputs.append(Notice(f'the shared state has stopped: {error}', warning=True))
+                self._held = effects
+                return False
+        if self._held is not None:
+            outputs.append(Notice('there is room on the disk; the shared state goes on'))
+            self._held = None
+        return True
+
+    # -- departed robots ---------------------------------------------------------------------------
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Apply committed settlements, and propose one for departed robots."""
+        item = self._state.keyvalue.get(SETTLED_KEY)
+        if item is not None and item.version != self._version:
+            self._version = item.version
+            self._stirred = True
+            try:
+                self.replica.settled(SETTLEMENTS.decode(item.value))
+            except MalformedError:
+                self.replica.dropped['SETTLEMENT_UNREADABLE'] += 1
+        if now_ns < self._look_ns:
+            return
+        self._look_ns = now_ns + self._look_period_ns
+        # Only the leader needs to propose.
+        leads = self._raft.role is Role.LEADER
+        if not leads or self._held is not None or not self.replica.used:
+            return
+        retire_ns = self._config.shared_retire_ns
+
+        def is_gone(robot: str) -> bool:
+            if self._sender.overlay.large and robot in self._members.alive(now_ns):
+                return False
+            silence_ns, _ = self._members.silence(robot, now_ns)
+            if robot not in self._config.robots:
+                # Without open membership an unlisted robot is gone; so is an unseen or forgotten
+                # guest.
+                if not self._config.open_membership or silence_ns < 0:
+                    return True
+            return 0 < retire_ns < silence_ns
+
+        record = self.replica.propose(is_gone)
+        looked, self._looked = self._looked, record
+        if record is None or record != looked or record.level != self._version + 1:
+            return
+        try:
+            content = SETTLEMENTS.encode(record)
+        except EncodeError:
+            content = None
+        if content is None or len(content) > self._config.value_bytes_max:
+            self.replica.dropped['SETTLEMENT_TOO_LARGE'] += 1
+            return
+        put = Put(SETTLED_KEY, content, expected=Expected(version=self._version))
+        request = KeyValueRequest(PROPOSAL, put, '', self._look_period_ns)
+        self._proposals.request(KEY_VALUE, request, now_ns, outputs)
+
+
+def _tell_lost(effects: ReplicaEffects, outputs: list[Output]) -> None:
+    """Warn the operator about discarded writes."""
+    if effects.lost:
+        text = (
+            f'this robot was away for so long that {len(effects.lost)} of its last writes to the '
+            f'shared state cannot be told from removed ones and were given up: '
+            f'{_named(effects.lost)}. Write again what is still wanted'
+        )
+        outputs.append(Notice(text, warning=True))
+    if effects.void:
+        text = (
+            f'{len(effects.void)} writes of robots that are gone had reached this one alone, and '
+            f'were given up: {_named(effects.void)}'
+        )
+        outputs.append(Notice(text, warning=True))
+
+
+def _named(writes: tuple[CrdtWrite, ...]) -> str:
+    names = sorted({write[0] for write in writes})
+    more = f' and {len(names) - NAMED_MAX} more keys' if len(names) > NAMED_MAX else ''
+    return ', '.join(names[:NAMED_MAX]) + more

@@ -1,0 +1,69 @@
+"""Each request to a counter counts once, whichever robots are asked, and however they meet."""
+
+from __future__ import annotations
+
+from random import Random
+
+from crdt_net import Net
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.shared_state.protocol.kinds import REQUEST
+from swarm_consensus.features.shared_state.protocol.operations import items_at
+from swarm_consensus.features.shared_state.protocol.replica import Replica
+
+KEY = 'parcels'
+
+
+def count(one: Replica) -> int:
+    """The counter as users read it."""
+    return sum(item.count for item in items_at(one.state, KEY))
+
+
+@seeds(200)
+def test_a_request_counts_once_after_splits_losses_and_reboots(seed: int) -> None:
+    random = Random(seed)
+    net = Net(seed, random.randint(2, 5), listen_ticks=1)
+    net.run(2)
+    everybody = sorted(net.replicas)
+    asked: dict[str, int] = {}
+    for _ in range(random.randint(5, 60)):
+        robot = random.choice(everybody)
+        choice = random.random()
+        if robot not in net.replicas:
+            net.join(robot)
+        elif choice < 0.6:
+            request = f'request {random.randrange(8)}'
+            amount = asked.setdefault(request, random.choice([-2, 1, 5]))
+            net.do(robot, lambda one, a=amount, r=request: one.increment(KEY, a, r))
+        elif choice < 0.7:
+            net.loss, net.delay_max = random.choice([0.0, 0.3]), random.choice([1, 5, 60])
+        elif choice < 0.85:
+            cut = {each for each in net.replicas if random.random() < 0.5}
+            net.split(cut, set(net.replicas) - cut)
+        elif choice < 0.9:
+            net.crash(robot)
+        else:
+            net.run(random.choice([1, 10, 40]))
+    for robot in everybody:
+        if robot not in net.replicas:
+            net.join(robot)
+    net.heal()
+    net.run(100)
+    net.run_until_equal(1_000)
+    assert {count(one) for one in net.replicas.values()} == {sum(asked.values())}
+    assert not any(one.dropped for one in net.replicas.values())
+
+
+def test_only_the_newest_requests_are_kept_and_users_see_none() -> None:
+    net = Net(1, 2, listen_ticks=1, requests_max=10)
+    net.run(2)
+    for number in range(100):
+        net.do('r1', lambda one, n=number: one.increment(KEY, 1, f'{n}'))
+    net.run_until_equal(100)
+    one = net.replicas['r2']
+    assert len(one.state.writes_of(KEY, REQUEST)) == 10
+    assert count(one) == 100 and len(items_at(one.state, KEY)) == 1
+    net.do('r2', lambda one: one.increment(KEY, 1, '99'))
+    assert count(one) == 100
+    net.do('r2', lambda one: one.remove(KEY))
+    assert not one.state.keys()
