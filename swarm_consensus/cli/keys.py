@@ -11,7 +11,7 @@ from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.protocols.agreement.quorum import faults_most
+from swarm_consensus.features.agreed.protocol.quorum import faults_most
 from swarm_consensus.transport.dealing import deal
 from swarm_consensus.transport.key_files import (
     PUBLIC_FILE,

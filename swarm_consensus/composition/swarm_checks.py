@@ -10,7 +10,6 @@ from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 
 from swarm_consensus.composition.agent_checks import AGENT_CHECKS
-from swarm_consensus.composition.agreed_checks import AGREED_CHECKS
 from swarm_consensus.composition.draft import (
     InferenceDraft,
     RobotDraft,
@@ -31,6 +30,7 @@ from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
 from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
+from swarm_consensus.features.agreed.checks import AGREED_CHECKS
 from swarm_consensus.features.recall.checks import MEMORY_CHECKS
 from swarm_consensus.features.stop.checks import GATE_CHECKS
 from swarm_consensus.inference.labels import distinct

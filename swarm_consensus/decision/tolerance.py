@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.messages import ROBOTS_MAX
-from swarm_consensus.protocols.agreement.quorum import QuorumSizes, faults_most
+from swarm_consensus.features.agreed.protocol.messages import ROBOTS_MAX
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes, faults_most
 from swarm_consensus.protocols.values import value
 
 # Fault models: arbitrary behavior, crashes only, or `auto`, which is Byzantine if the robots have

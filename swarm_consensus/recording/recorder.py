@@ -9,7 +9,7 @@ from random import Random, SystemRandom
 import time
 from typing import Any
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.recording.journal import JournalWriter
 from swarm_consensus.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport

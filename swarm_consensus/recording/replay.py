@@ -10,8 +10,8 @@ from random import Random
 import re
 from typing import Any
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.types import Decision
-from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value

@@ -12,8 +12,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from swarm_consensus.features.agreed.protocol import messages as agreement
+from swarm_consensus.features.agreed.runtime.accusations import Accusation
 from swarm_consensus.features.shared_state.protocol.messages import Pull, StateDigest
-from swarm_consensus.protocols.agreement import messages as agreement
 from swarm_consensus.protocols.raft.messages import (
     AppendEntries,
     AppendReply,
@@ -25,7 +26,6 @@ from swarm_consensus.protocols.raft.messages import (
     SnapshotReply,
     VoteRequest,
 )
-from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.peer_tracker import Presence
 
 # Coalescing key of a message, in addition to its type and receivers; None disables coalescing.

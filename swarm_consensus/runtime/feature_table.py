@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.recall.runtime import RecallFeature
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
-from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.audit_feature import AuditFeature
 from swarm_consensus.runtime.events import FrameArrived, FramesOutOfReach, FrameUnreadable, Tuned
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES
 from swarm_consensus.runtime.admission import Admission, NotNamed
-from swarm_consensus.runtime.agreed_feature import AgreedFeature
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import (
     FrameArrived,

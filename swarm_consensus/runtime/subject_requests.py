@@ -7,10 +7,10 @@ from dataclasses import replace
 
 from swarm_consensus.decision.replicated import Outcome
 from swarm_consensus.decision.types import Command, Decision, Level, Status, no_answer
+from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.keyvalue.protocol.watch import Event
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.admission import Admission
-from swarm_consensus.runtime.agreed_subjects import AgreedSubjects
 from swarm_consensus.runtime.belief_flow import BeliefFlow
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Output

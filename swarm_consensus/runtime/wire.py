@@ -13,7 +13,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from swarm_consensus.decision.ballots import Ballot, EpochOutcome
 from swarm_consensus.decision.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.decision.task_data import TASK_DATA_FORMAT
 from swarm_consensus.decision.task_objects import TASK_OBJECTS_FORMAT
@@ -29,6 +28,10 @@ from swarm_consensus.decision.types import (
     TimeCommand,
     TransactionCommand,
 )
+from swarm_consensus.features.agreed.protocol import messages as agreement
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.features.agreed.protocol.effects import KEPT_TYPES
+from swarm_consensus.features.agreed.runtime.accusations import Accusation
 from swarm_consensus.features.recall.protocol.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
 from swarm_consensus.features.shared_state.protocol.messages import (
     MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
@@ -41,8 +44,6 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     StateDigest,
 )
 from swarm_consensus.features.stop.protocol.messages import HoldNews, StopNews
-from swarm_consensus.protocols.agreement import messages as agreement
-from swarm_consensus.protocols.agreement.effects import KEPT_TYPES
 from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
@@ -51,7 +52,6 @@ from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActiv
 from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPES
 from swarm_consensus.protocols.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES
-from swarm_consensus.runtime.accusations import Accusation
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest

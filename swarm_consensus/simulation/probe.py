@@ -10,10 +10,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem, items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.protocol.releases import StopReleases
-from swarm_consensus.protocols.agreement.broadcast import PieceRules
 from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.errors import InvariantError
 from swarm_consensus.protocols.raft.status import Role

@@ -8,7 +8,7 @@ import os
 from pathlib import Path
 import sqlite3
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.entry import HardState
 from swarm_consensus.storage.errors import StorageDamaged, StorageError, StorageFull
 from swarm_consensus.storage.folder import storage_error, sync_folder

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from pathlib import Path
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, HardState, Snapshot, SnapshotMark
 from swarm_consensus.protocols.values import value

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, HardState, Restored, Snapshot
 from swarm_consensus.protocols.values import value
@@ -22,7 +22,7 @@ class Recovered:
     :param snapshot: the snapshot that precedes the log, if any.
     :param records: agreement records, sorted by key.
     :param records_lost: whether records were lost; stays set until RECORDS_LOST_KEY is removed
-        (protocols/agreement/records.py).
+        (core/base/records.py).
     :param committed: see `Storage.note_committed`; 0 if unknown.
     """
 

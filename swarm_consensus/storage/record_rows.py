@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 import struct
 import zlib
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.rows import Row, RowError
 

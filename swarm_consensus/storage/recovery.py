@@ -14,7 +14,7 @@ from enum import Enum
 from pathlib import Path
 from typing import Protocol
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.storage.errors import StorageDamaged

@@ -25,7 +25,7 @@ from pathlib import Path
 import sqlite3
 import struct
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
 from swarm_consensus.protocols.values import replace

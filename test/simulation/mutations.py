@@ -11,11 +11,13 @@ from dataclasses import replace
 
 import pytest
 
-from swarm_consensus.decision.ballots import EpochOutcome
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.state_image import StateImage
-from swarm_consensus.protocols.agreement.effects import CaughtUp, Decided
-from swarm_consensus.protocols.agreement.instance import Instance
+from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
+from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
+from swarm_consensus.features.agreed.protocol.instance import Instance
+from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
+from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.protocols.raft.changes import begin, finish
 from swarm_consensus.protocols.raft.effects import Effects
 from swarm_consensus.protocols.raft.entry import HardState
@@ -23,8 +25,6 @@ from swarm_consensus.protocols.raft.log import RaftLog
 from swarm_consensus.protocols.raft.messages import AppendReply
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.protocols.sessions import SessionAdmission, Sessions
-from swarm_consensus.runtime.agreed_subject import AgreedSubject
-from swarm_consensus.runtime.agreed_subjects import AgreedSubjects
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.robot import RobotRuntime
 

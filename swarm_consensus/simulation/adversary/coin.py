@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from hashlib import blake2b
 
-from swarm_consensus.protocols.agreement.errors import AgreementInvariantError
+from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 
 SHARE_BYTES = 16
 

@@ -15,9 +15,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from swarm_consensus.protocols.agreement.coin import coin_name, fixed_coin
-from swarm_consensus.protocols.agreement.messages import Statement, StatementKind
-from swarm_consensus.protocols.agreement.voice import mask_of
+from swarm_consensus.features.agreed.protocol.coin import coin_name, fixed_coin
+from swarm_consensus.features.agreed.protocol.messages import Statement, StatementKind
+from swarm_consensus.features.agreed.protocol.voice import mask_of
 from swarm_consensus.simulation.adversary.coin import SHARE_BYTES
 from swarm_consensus.simulation.adversary.robot import SUBJECT
 from swarm_consensus.simulation.adversary.scripted import Scripted

@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import StatementKind
+from swarm_consensus.features.agreed.protocol.coin import fixed_coin
+from swarm_consensus.features.agreed.protocol.messages import StatementKind
 from swarm_consensus.simulation.adversary.scripted import Scripted
 from swarm_consensus.simulation.adversary.styles import Flight
 

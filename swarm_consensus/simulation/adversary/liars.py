@@ -12,9 +12,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from random import Random
 
-from swarm_consensus.protocols.agreement.broadcast import digest
-from swarm_consensus.protocols.agreement.coin import coin_name
-from swarm_consensus.protocols.agreement.messages import (
+from swarm_consensus.features.agreed.protocol.broadcast import digest
+from swarm_consensus.features.agreed.protocol.coin import coin_name
+from swarm_consensus.features.agreed.protocol.messages import (
     DIGEST_BYTES,
     ROUNDS_MAX,
     InstanceMessage,
@@ -26,8 +26,8 @@ from swarm_consensus.protocols.agreement.messages import (
     StatementKind,
     Vote,
 )
-from swarm_consensus.protocols.agreement.subset import SubsetRules
-from swarm_consensus.protocols.agreement.voice import mask_of
+from swarm_consensus.features.agreed.protocol.subset import SubsetRules
+from swarm_consensus.features.agreed.protocol.voice import mask_of
 from swarm_consensus.simulation.adversary.coin import Mint
 from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized

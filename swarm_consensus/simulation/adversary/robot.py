@@ -12,14 +12,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from random import Random
 
-from swarm_consensus.protocols.agreement.messages import (
+from swarm_consensus.features.agreed.protocol.messages import (
     InstanceMessage,
     Piece,
     PiecesWanted,
     Statement,
 )
-from swarm_consensus.protocols.agreement.subset import CommonSubset, SubsetRules
-from swarm_consensus.protocols.agreement.voice import members
+from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
+from swarm_consensus.features.agreed.protocol.voice import members
 
 SUBJECT = 'subject'
 

@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from random import Random
 
-from swarm_consensus.protocols.agreement.broadcast import PieceRules
-from swarm_consensus.protocols.agreement.messages import (
+from swarm_consensus.features.agreed.protocol.broadcast import PieceRules
+from swarm_consensus.features.agreed.protocol.messages import (
     InstanceMessage,
     Piece,
     Statement,
     StatementKind,
 )
-from swarm_consensus.protocols.agreement.voice import mask_of
+from swarm_consensus.features.agreed.protocol.voice import mask_of
 from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.adversary.coin import Mint
 from swarm_consensus.simulation.adversary.robot import SUBJECT

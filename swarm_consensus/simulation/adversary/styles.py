@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator
 from random import Random
 from typing import NamedTuple
 
-from swarm_consensus.protocols.agreement.coin import fixed_coin
-from swarm_consensus.protocols.agreement.messages import (
+from swarm_consensus.features.agreed.protocol.coin import fixed_coin
+from swarm_consensus.features.agreed.protocol.messages import (
     InstanceMessage,
     Piece,
     Statement,

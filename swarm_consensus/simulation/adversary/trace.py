@@ -7,7 +7,7 @@ byte for byte.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.messages import InstanceMessage
+from swarm_consensus.features.agreed.protocol.messages import InstanceMessage
 from swarm_consensus.simulation.adversary.styles import Flight
 from swarm_consensus.simulation.trace_lines import TraceLines
 

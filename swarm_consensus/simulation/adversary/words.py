@@ -11,7 +11,7 @@ from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import Annotated, Any
 
-from swarm_consensus.protocols.agreement.messages import (
+from swarm_consensus.features.agreed.protocol.messages import (
     MESSAGE_TYPES,
     InstanceMessage,
     Piece,
@@ -20,7 +20,7 @@ from swarm_consensus.protocols.agreement.messages import (
     StatementKind,
     Vote,
 )
-from swarm_consensus.protocols.agreement.voice import mask_of, members
+from swarm_consensus.features.agreed.protocol.voice import mask_of, members
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.values import value
 from swarm_consensus.transport.codec import Codec

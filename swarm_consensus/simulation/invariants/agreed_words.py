@@ -6,8 +6,8 @@ A robot that lost its disk counts as faulty in the agreements in progress at tha
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.messages import Piece, Statement
-from swarm_consensus.protocols.agreement.slots import Slot, slots
+from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
+from swarm_consensus.features.agreed.protocol.slots import Slot, slots
 from swarm_consensus.simulation.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World

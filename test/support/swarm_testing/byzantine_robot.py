@@ -12,10 +12,10 @@ from dataclasses import replace
 from random import Random
 import sys
 
+from swarm_consensus.features.agreed.protocol.broadcast import digest
+from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.nodes.consensus_node import ConsensusNode
 from swarm_consensus.nodes.executor import run
-from swarm_consensus.protocols.agreement.broadcast import digest
-from swarm_consensus.protocols.agreement.messages import Piece, Statement
 from swarm_consensus.runtime.wire import BALLOTS, MESSAGES
 from swarm_consensus.simulation.adversary.spoil import garbled, oversized
 from swarm_consensus.simulation.adversary.words import turned

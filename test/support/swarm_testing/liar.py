@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.decision.ballots import Ballot
-from swarm_consensus.protocols.agreement.messages import Piece
-from swarm_consensus.runtime.accusations import Accusation
+from swarm_consensus.features.agreed.protocol.ballots import Ballot
+from swarm_consensus.features.agreed.protocol.messages import Piece
+from swarm_consensus.features.agreed.runtime.accusations import Accusation
 from swarm_consensus.runtime.events import FrameArrived
 from swarm_consensus.runtime.wire import BALLOTS, MESSAGES, traffic_class
 from swarm_consensus.transport.frame import VERSION, Frame, FrameHeader, TrafficClass

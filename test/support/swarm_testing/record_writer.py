@@ -11,7 +11,7 @@ from pathlib import Path
 import random
 import sys
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState
 from swarm_consensus.storage.port import Recovered, Storage

@@ -9,7 +9,7 @@ from xdist.scheduler import LoadScopeScheduling
 TOGETHER = (
     'test/package/test_colcon.py',
     'test/package/test_installed.py',
-    'test/simulation/test_adversary.py',
+    'test/simulation/features/agreed/test_adversary.py',
     'test/simulation/test_storm.py',
 )
 # Whole swarms that drive, render or work all the time. The longer they take the more they cost, so

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.protocols.agreement import messages as agreement
+from swarm_consensus.features.agreed.protocol import messages as agreement
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind
 from swarm_consensus.protocols.raft.messages import (
     AppendEntries,

@@ -15,10 +15,10 @@ import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import Swarm, names
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.types import Status
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.disk_wait import AttendedStorage

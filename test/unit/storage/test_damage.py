@@ -14,7 +14,7 @@ import sys
 
 import pytest
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import (
     Entry,
@@ -42,7 +42,7 @@ SNAPSHOT_WRITE, MARK = 40, 30
 # Writes and then dies without closing, so that its log of SQLite stays as a crash leaves it.
 WRITER = """
 import os, pathlib, sys
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft import *
 from swarm_consensus.storage import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')
@@ -65,7 +65,7 @@ os._exit(0)
 # One transaction of 1300 pages, behind a boot.
 LARGE_WRITER = """
 import os, pathlib, sys
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft import *
 from swarm_consensus.storage import SqliteStorage
 storage = SqliteStorage(pathlib.Path(sys.argv[1]), swarm='team', robot='r1')

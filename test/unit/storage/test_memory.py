@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import (
     Entry,

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, HardState, Restored
 from swarm_consensus.storage.database import DATABASE_FILE

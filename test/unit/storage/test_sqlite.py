@@ -7,7 +7,7 @@ from pathlib import Path
 import sqlite3
 import threading
 
-from swarm_consensus.protocols.agreement.records import Record
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import (
     Entry,

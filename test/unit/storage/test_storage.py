@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 import pytest
 
-from swarm_consensus.protocols.agreement.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import (
     Entry,

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from nacl import bindings
 import pytest
 
-from swarm_consensus.protocols.agreement.coin import CommonCoin, coin_name
+from swarm_consensus.features.agreed.protocol.coin import CommonCoin, coin_name
 from swarm_consensus.transport import curve
 from swarm_consensus.transport.dealing import deal
 from swarm_consensus.transport.keys import Keys, PublicKeys

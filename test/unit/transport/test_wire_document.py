@@ -7,7 +7,7 @@ from itertools import count
 from pathlib import Path
 import re
 
-from swarm_consensus.protocols.agreement.coin import coin_name
+from swarm_consensus.features.agreed.protocol.coin import coin_name
 from swarm_consensus.protocols.fusion.messages import RelayItem
 from swarm_consensus.protocols.missions.events import COMMANDS, FACTS
 from swarm_consensus.protocols.missions.operations import OPERATIONS

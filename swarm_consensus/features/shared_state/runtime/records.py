@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Annotated
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.features.shared_state.protocol.effects import (
     Image,
     ReplicaMetadata,
@@ -20,7 +21,6 @@ from swarm_consensus.features.shared_state.protocol.kinds import KEY_CHARACTERS_
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 from swarm_consensus.features.shared_state.runtime.requests import PREFIX, RecentRequests
 from swarm_consensus.features.stop.runtime.records import STOPS_KEY
-from swarm_consensus.protocols.agreement.records import Record
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.values import value
 from swarm_consensus.transport.codec import Codec

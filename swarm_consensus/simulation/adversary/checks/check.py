@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from swarm_consensus.protocols.agreement.messages import InstanceMessage, Statement
+from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Statement
 from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.facts import InvariantBroken
 

@@ -8,7 +8,7 @@ the protocol's.
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.messages import InstanceMessage, Piece, Statement
+from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Piece, Statement
 from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 # SUPPORT and SUPPORT_GRADE; all other kinds allow only one value.

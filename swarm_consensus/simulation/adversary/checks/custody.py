@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.protocols.agreement.messages import InstanceMessage, Statement
+from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Statement
 from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 from swarm_consensus.simulation.adversary.checks.check import CheckedSwarm, PropertyCheck
 
 RANDOM_ROUNDS_MAX = 40
-# One round in three is random (protocols/agreement/coin.py).
+# One round in three is random (features/agreed/protocol/coin.py).
 ROUNDS_MAX = 3 * RANDOM_ROUNDS_MAX
 STEPS_PER_CUBE = 2_000
 

@@ -1,0 +1,1 @@
+"""Consensus without features: Raft, membership, fusion, and the node that runs them."""

@@ -1,0 +1,475 @@
+"""
+Concurrent agreement instances on one robot, with persistence and retransmission.
+
+Each subject advances through epochs; a few run concurrently, and they are settled in order. The
+caller passes in messages, gives each opened instance this robot's input, and executes the effects
+(effects.py). The transport may lose, duplicate and reorder messages. A robot that makes no progress
+resends its statements and asks its peers to do the same, with exponential backoff.
+
+Settled instances are retained for peers for a while (settled.py), missed epochs are caught up
+(catch_up.py), and lagging peers are informed (telling.py). All retained state is bounded.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable
+from random import Random
+
+from swarm_consensus.features.agreed.protocol.broadcast import digest
+from swarm_consensus.features.agreed.protocol.catch_up import CatchUp
+from swarm_consensus.features.agreed.protocol.coin import CommonCoin
+from swarm_consensus.features.agreed.protocol.config import AgreementConfig
+from swarm_consensus.features.agreed.protocol.effects import (
+    AgreementEffects,
+    CaughtUp,
+    Decided,
+    InputKept,
+    InstanceOpened,
+    Kept,
+    SubjectKept,
+    input_key,
+)
+from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
+from swarm_consensus.features.agreed.protocol.instance import Instance
+from swarm_consensus.features.agreed.protocol.messages import (
+    Message,
+    OutcomeNotification,
+    OutcomeWanted,
+    Piece,
+    PiecesWanted,
+    Standings,
+    StandingsWanted,
+    Statement,
+)
+from swarm_consensus.features.agreed.protocol.pending import Pending
+from swarm_consensus.features.agreed.protocol.settled import Settled
+from swarm_consensus.features.agreed.protocol.subject import (
+    SubjectEpochs,
+    SubjectTable,
+    standing_hash,
+)
+from swarm_consensus.features.agreed.protocol.subset import SubsetRules
+from swarm_consensus.features.agreed.protocol.telling import Telling
+from swarm_consensus.features.agreed.protocol.under_way import UnderWay
+
+
+class Agreement:
+    """
+    One robot's agreement state machine.
+
+    :param coin: common coin; None uses local coins.
+    :param random: this robot's random number generator.
+    :param restored: state persisted before the last reboot, in any order.
+    :param serves: returns whether a subject uses this level; messages about other subjects are
+        dropped.
+    :ivar dropped: number of dropped messages, by reason.
+    :ivar standing_hash: hash of all subjects' settled epochs; robots with equal hashes have settled
+        the same ones.
+    """
+
+    def __init__(
+        self,
+        config: AgreementConfig,
+        coin: CommonCoin | None,
+        random: Random,
+        restored: Iterable[Kept] = (),
+        serves: Callable[[str], bool] = lambda subject: True,
+    ) -> None:
+        self.config = config
+        self.robots = tuple(sorted(config.robots))
+        self._me = self.robots.index(config.robot)
+        self._places = {robot: place for place, robot in enumerate(self.robots)}
+        self._mask_bytes = (len(self.robots) + 7) // 8
+        self._serves = serves
+        self._now = 0
+        self._subjects = SubjectTable(config.subjects_max)
+        rules = SubsetRules(self.robots, self._me, config.thresholds, config.pieces, coin)
+        self._under_way = UnderWay(config, rules, self._subjects, random)
+        self._touched: dict[tuple[str, int], Instance] = {}
+        self._pending = Pending()
+        # Subjects that have advanced; their next epoch may already be decided.
+        self._gone_on: dict[str, SubjectEpochs] = {}
+        self._muted: set[int] = set()
+        self.dropped: Counter[str] = Counter()
+        self.standing_hash = 0
+        self._settled = Settled(config, self._me, self._subjects, self._pending)
+        post = self._pending.post
+        self._catch_up = CatchUp(config, self.robots, self._me, self._subjects, post)
+        self._telling = Telling(self.robots, self._subjects, config.resend_ticks, post)
+        self._restore(restored)
+
+    def _restore(self, restored: Iterable[Kept]) -> None:
+        said: list[Statement] = []
+        inputs: dict[tuple[str, int], dict[int, bytes]] = {}
+        for kept in restored:
+            if isinstance(kept, SubjectKept):
+                subject = self._subjects.open(kept.subject)
+                subject.settle(kept.epoch, kept.outcome, kept.recent)
+                subject.missed = kept.missed
+                self.standing_hash ^= standing_hash(kept.subject, kept.epoch)
+            elif isinstance(kept, InputKept):
+                values = inputs.setdefault((kept.subject, kept.epoch), {})
+                values[kept.proposer] = kept.value
+            else:
+                said.append(kept.statement)
+        for statement in sorted(said, key=lambda each: (each.subject, each.epoch)):
+            where = statement.subject, statement.epoch
+            subject = self._subjects.open(where[0])
+            held = inputs.pop(where, {})
+            instance = self._under_way.make(subject, where[1], self._me, self._now, statement, held)
+            instance.restored(held)
+            if where[1] <= subject.settled:
+                self._settled.add(subject, instance)
+            else:
+                self._under_way[where] = instance
+                if not instance.subset.proposed:
+                    self._pending.opened.append(InstanceOpened(*where))
+            self._touched[where] = instance
+        for subject in self._subjects:
+            self._open_up_to(subject, subject.newest, self._me)
+        for subject_name, epoch in inputs:
+            # The echo that promised to hold these inputs was never sent.
+            for proposer in inputs[subject_name, epoch]:
+                self._pending.drop(input_key(subject_name, epoch, proposer))
+
+    # -- caller interface --------------------------------------------------------------------------
+
+    @property
+    def recovering(self) -> bool:
+        """Whether this robot lost its state and must still stay silent in some epoch."""
+        return self._catch_up.recovering
+
+    def free_epoch(self, subject: str) -> int | None:
+        """Return the next epoch that accepts this robot's input, or None if none does now."""
+        record = self._subjects.get(subject)
+        settled = self._subjects.settled(subject)
+        for epoch in range(settled + 1, settled + 1 + self.config.window):
+            instance = None if record is None else record.live.get(epoch)
+            if self._catch_up.mute(subject, epoch):
+                continue
+            if instance is None:
+                return None if self._under_way.is_full(subject) else epoch
+            if not instance.subset.proposed and instance.subset.vector is None:
+                return epoch
+        return None
+
+    def propose(self, subject: str, epoch: int, value: bytes) -> None:
+        """
+        Propose this robot's input in an epoch named by `free_epoch` or `InstanceOpened`.
+
+        :raises AgreementInvariantError: the epoch is not open, already has this robot's input, or
+            the value is too long.
+        """
+        instance = self._under_way.get((subject, epoch))
+        if instance is None and epoch != self.free_epoch(subject):
+            raise AgreementInvariantError(f'{subject}/{epoch} is not open to inputs of this robot')
+        if len(value) > self.config.value_bytes_max:
+            raise AgreementInvariantError(f'{subject}/{epoch}: an input of {len(value)} bytes')
+        if instance is None:
+            instance = self._under_way.open(
+                self._subjects.open(subject), epoch, self._me, self._now
+            )
+        pieces = instance.subset.propose(value)
+        # An input is also a promise, so persist it with its statement before sending it.
+        instance.flush(self._pending, self._now)
+        for piece in pieces:
+            self._pending.post((), piece)
+        instance.progressed(self._now)
+        self._touched[subject, epoch] = instance
+
+    def settle(self, subject: str, epoch: int, outcome: bytes) -> None:
+        """
+        Answer `Decided` with the outcome, which is the same at every honest robot.
+
+        :raises AgreementInvariantError: the epoch is not the next one, or the outcome is too long.
+        """
+        record = self._subjects.get(subject)
+        instance = self._under_way.get((subject, epoch))
+        if record is None or epoch != record.settled + 1 or instance is None or not instance.told:
+            raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
+        if len(outcome) > self.config.outcome_bytes_max:
+            raise AgreementInvariantError(f'{subject}/{epoch}: an outcome of {len(outcome)} bytes')
+        self._now_settled(record, epoch, outcome, ((epoch, digest(outcome)),))
+        self._gone_on[record.name] = record
+
+    def returned(self) -> None:
+        """Start catching up after this robot or a peer was unreachable."""
+        self._catch_up.look_around(self._now)
+
+    def mute(self, robot: str) -> None:
+        """
+        Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.
+
+        :raises AgreementInvariantError: the robot is this one or is not in the swarm.
+        """
+        if self._places.get(robot, self._me) == self._me:
+            raise AgreementInvariantError(f"'{robot}' is not another robot of the swarm")
+        self._muted.add(self._places[robot])
+
+    def heard_of(self, robots: Collection[str]) -> int:
+        """Return how many of the given robots are not muted."""
+        return len(robots) - sum(self.robots[place] in robots for place in self._muted)
+
+    def inputs(self, subject: str) -> dict[str, bytes]:
+        """Return the inputs delivered so far in the oldest open epoch of a subject."""
+        record = self._subjects.get(subject)
+        instance = None if record is None else record.live.get(record.settled + 1)
+        if instance is None:
+            return {}
+        pairs = zip(self.robots, instance.subset.inputs, strict=True)
+        return {robot: value for robot, value in pairs if value is not None}
+
+    def standing(self, subject: str) -> tuple[int, bytes]:
+        """Return (newest settled epoch, its outcome), or (0, b'') if none is settled."""
+        record = self._subjects.get(subject)
+        return (0, b'') if record is None else (record.settled, record.outcome)
+
+    @property
+    def settled_subjects(self) -> tuple[str, ...]:
+        """Return the sorted subjects that have a settled epoch."""
+        return tuple(sorted(each.name for each in self._subjects if each.settled))
+
+    @property
+    def under_way(self) -> int:
+        """Return the number of instances in progress."""
+        return len(self._under_way)
+
+    def lacks_input(self, subject: str, epoch: int) -> bool:
+        """Return whether an opened instance is still waiting for this robot's input."""
+        instance = self._under_way.get((subject, epoch))
+        if instance is None or instance.subset.proposed:
+            return False
+        return instance.subset.vector is None
+
+    # -- input -------------------------------------------------------------------------------------
+
+    def receive(self, sender: str, message: Message, witness: object = None) -> None:
+        """
+        Process a message.
+
+        :param sender: sending robot, authenticated by the transport.
+        :param witness: transferable proof that the sender sent the message; None if there is no
+            proof.
+        """
+        place = self._places.get(sender)
+        if place is None or place == self._me or place in self._muted:
+            self.dropped['MUTED' if place in self._muted else 'STRANGER'] += 1
+        elif isinstance(message, Standings):
+            self._catch_up.standings(place, message, self._now)
+        elif isinstance(message, StandingsWanted):
+            self._telling.standings(place, message)
+        elif not self._serves(message.subject):
+            self.dropped['NOT_AGREED'] += 1
+        elif isinstance(message, (Statement, Piece)):
+            self._about_instance(place, message, witness)
+        elif isinstance(message, PiecesWanted):
+            self._telling.pieces_wanted(place, message, self._now)
+        elif isinstance(message, OutcomeWanted):
+            self._telling.outcome_wanted(place, message, self._now)
+        else:
+            self._outcome_told(place, message)
+
+    def _about_instance(self, place: int, message: Statement | Piece, witness: object) -> None:
+        if isinstance(message, Statement) and any(
+            len(mask) > self._mask_bytes for _, _, _, mask in message.votes
+        ):
+            # Honest robots send minimal masks; an oversized one would only waste time.
+            self.dropped['NO_SUCH_ROBOT'] += 1
+            return
+        epoch = message.epoch
+        record = self._subjects.get(message.subject)
+        if record is None or epoch not in record.live:
+            record = self._join(place, message)
+            if record is None:
+                return
+        instance = record.live[epoch]
+        if isinstance(message, Piece):
+            consistent = instance.subset.receive_piece(place, message)
+        else:
+            consistent = instance.subset.receive(place, message)
+            if message.settled:
+                consistent &= instance.hear_settled(place, message.settled)
+        if not consistent:
+            self.dropped['CONTRADICTION'] += 1
+            proof = instance.accuse(place, message, witness)
+            if proof is not None:
+                self._pending.contradictions.append(proof)
+        else:
+            instance.remember(place, message, witness)
+        self._touched[message.subject, epoch] = instance
+        if isinstance(message, Statement) and message.again:
+            self._telling.answer(place, record, instance, message, self._pending, self._now)
+        self._settled.heed(record, instance)
+
+    def _join(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
+        """Open the instance that a message refers to; return None if it cannot be opened now."""
+        name, epoch = message.subject, message.epoch
+        record = self._subjects.get(name)
+        settled = self._subjects.settled(name)
+        if epoch <= settled:
+            if record is None or not isinstance(message, Statement) or not message.again:
+                return None
+            if epoch in record.missed and not message.settled:
+                return self._help(record, epoch, place)
+            self._telling.over(place, record, message, self._now)
+            return None
+        if epoch > settled + self.config.window:
+            # The sender's open epoch implies that it has settled earlier ones.
+            self._catch_up.behind(place, name, epoch - self.config.window, self._now)
+            return None
+        if not self._catch_up.mute(name, epoch):
+            full = self._under_way.is_full(name, epoch - settled)
+            if not full and not self._under_way.alone(place):
+                record = self._subjects.open(name)
+                self._open_up_to(record, epoch, place)
+                return record
+            self.dropped['INSTANCES_FULL'] += 1
+        if isinstance(message, Statement) and message.settled:
+            self._catch_up.behind(place, name, epoch, self._now)
+        return None
+
+    def _help(self, record: SubjectEpochs, epoch: int, opener: int) -> SubjectEpochs:
+        """
+        Join an instance whose outcome this robot learned without taking part.
+
+        A robot that has not finished it needs votes from n - f robots, or the outcome from f + 1.
+        The f + 1 that sent us the outcome may not send it to others, since all but one may be
+        faulty. Our own input is not needed, because an honest robot has already finished.
+        """
+        record.missed = tuple(each for each in record.missed if each != epoch)
+        self._pending.keep(record.kept())
+        instance = self._under_way.make(record, epoch, opener, self._now)
+        self._settled.add(record, instance)
+        return record
+
+    def _open_up_to(self, record: SubjectEpochs, epoch: int, opener: int) -> None:
+        """
+        Open an instance that peers have started, and all earlier unsettled ones.
+
+        Without the earlier ones it could finish but never be settled. An honest robot has started
+        them too.
+        """
+        for each in range(record.settled + 1, epoch + 1):
+            if each not in record.live and not self._catch_up.mute(record.name, each):
+                self._under_way.open(record, each, opener, self._now)
+                self._pending.opened.append(InstanceOpened(record.name, each))
+
+    def _outcome_told(self, place: int, told: OutcomeNotification) -> None:
+        record = self._subjects.get(told.subject)
+        newest = told.recent[-1][0] if told.recent else 0
+        for epoch, instance in () if record is None else tuple(record.live.items()):
+            if record is not None and epoch <= newest:
+                # The sender may have reached a newer epoch without finishing this one.
+                instance.passed |= 1 << place
+                self._settled.heed(record, instance)
+        caught_up = self._catch_up.told(place, told, self._now)
+        if caught_up is not None and not self._subjects.room(told.subject):
+            self.dropped['SUBJECTS_FULL'] += 1
+        elif caught_up is not None:
+            record = self._subjects.open(told.subject)
+            epoch = caught_up.epoch
+            self._now_settled(record, epoch, caught_up.outcome, caught_up.recent)
+            self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
+            self._gone_on[record.name] = record
+
+    # -- time -----------------------------------------------------------------------------------
+
+    def tick(self) -> None:
+        """Advance time by one tick."""
+        self._now += 1
+        self._pending.tick()
+        self._telling.tick()
+        self._settled.tick(self._now)
+        for (name, epoch), instance in self._under_way.items():
+            if self._now % self.config.resend_ticks == 0:
+                instance.pull(self._pending, self._muted)
+            if instance.due(self._now):
+                self._say_again(name, epoch, instance)
+        self._catch_up.tick(self._now)
+
+    def _say_again(self, name: str, epoch: int, instance: Instance) -> None:
+        instance.flush(self._pending, self._now)
+        self._pending.post((), instance.subset.voice.everything(True))
+        for piece in instance.offer():
+            self._pending.post((), piece)
+        record = self._subjects[name]
+        if epoch > record.settled + 1 and record.settled + 1 not in record.live:
+            # This robot is silent in the next epoch and needs its outcome from the peers.
+            self._catch_up.behind(self._me, name, record.settled + 1, self._now)
+
+    @property
+    def idle(self) -> bool:
+        """Whether no timer-driven work is pending."""
+        waits = self._under_way or not self._pending.idle
+        return not waits and self._catch_up.idle and self._settled.idle
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    @property
+    def waiting(self) -> bool:
+        """Whether there are new statements that `take_effects` has not returned yet."""
+        return bool(self._touched)
+
+    def take_effects(self, hold: bool = False, hold_ripe: bool = False) -> AgreementEffects | None:
+        """
+        Return the pending effects, or None if there are none.
+
+        :param hold: hold back new statements for batching, except in instances where they are
+            complete. Finished instances are always returned.
+        :param hold_ripe: hold back complete statements too.
+        """
+        touched, self._touched = self._touched, {}
+        for name, epoch in touched:
+            if (name, epoch) in self._under_way:
+                self._hand_out(self._subjects[name])
+        for where, instance in touched.items():
+            voice = instance.subset.voice
+            if voice.silent or not (where in self._under_way or where in self._settled):
+                continue
+            if hold and (hold_ripe or not voice.ripe):
+                self._touched[where] = instance
+            else:
+                instance.flush(self._pending, self._now)
+        # Do this last, since the subjects may have caught up further in the meantime.
+        gone_on, self._gone_on = self._gone_on, {}
+        for record in gone_on.values():
+            self._hand_out(record)
+        return self._pending.take()
+
+    def _hand_out(self, record: SubjectEpochs) -> None:
+        """Emit the next decided vector, once, when all earlier epochs are settled."""
+        instance = record.live.get(record.settled + 1)
+        if instance is not None and instance.subset.vector is not None and not instance.told:
+            instance.told = True
+            decided = Decided(record.name, record.settled + 1, instance.subset.vector)
+            self._pending.decided.append(decided)
+
+    def _now_settled(
+        self,
+        record: SubjectEpochs,
+        epoch: int,
+        outcome: bytes,
+        recent: tuple[tuple[int, bytes], ...],
+    ) -> None:
+        oldest = max(record.settled, epoch - self.config.window) + 1
+        missed = tuple(
+            each
+            for each in range(oldest, epoch + 1)
+            if each not in record.live and not self._catch_up.mute(record.name, each)
+        )
+        before = record.settled
+        self.standing_hash ^= standing_hash(record.name, before)
+        self.standing_hash ^= standing_hash(record.name, epoch)
+        record.settle(epoch, outcome, (*record.recent, *recent))
+        record.missed = tuple(
+            each for each in (*record.missed, *missed) if each > epoch - self.config.window
+        )
+        self._pending.keep(record.kept())
+        for old, instance in tuple(record.live.items()):
+            if old > epoch:
+                continue
+            if old > before:
+                del self._under_way[record.name, old]
+                self._settled.add(record, instance)
+            self._settled.heed(record, instance)

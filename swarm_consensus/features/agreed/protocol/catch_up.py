@@ -1,0 +1,308 @@
+"""
+Catching up on the epochs that were settled while a robot was absent.
+
+The robot requests the *standings* (each subject's current epoch) page by page, and then the
+outcomes of the subjects in which it is behind. It accepts an outcome that f + 1 robots report,
+since at least one of them is honest.
+
+A robot that lost its state (its disk is new) counts as faulty in all instances that were in
+progress. It requests every robot's standings and stays silent until n - f have responded. It then
+stays silent only in the epochs they named, and takes part in newer ones.
+
+Any robot may falsely claim that this one is behind. Each robot's claims are therefore limited to a
+quota, each claim is queried only a few times, and claims have no other effect.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from swarm_consensus.features.agreed.protocol.broadcast import digest
+from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
+from swarm_consensus.features.agreed.protocol.messages import (
+    STANDINGS_MAX,
+    OutcomeNotification,
+    OutcomeWanted,
+    Standings,
+    StandingsWanted,
+)
+from swarm_consensus.features.agreed.protocol.subject import SubjectTable
+from swarm_consensus.features.agreed.protocol.telling import Post
+from swarm_consensus.protocols.values import value
+
+# Maximum subjects queried per tick, and queries per subject: a faulty robot may name nonexistent
+# ones.
+ASKED_A_TICK_MAX = 16
+ASKED_TIMES_MAX = 8
+# Maximum open claims per robot; its next page of standings is requested only if the whole page
+# fits.
+CLAIMS_MAX = 2 * STANDINGS_MAX
+# Maximum size of the unconfirmed outcomes from one robot.
+TOLD_BYTES_MAX = 1 << 20
+# Number of standings requests to one robot before another is tried.
+STANDINGS_TIMES_MAX = 4
+
+
+class _Wanted:
+    """A subject in which a peer claims, perhaps falsely, that this robot is behind."""
+
+    __slots__ = ('claimed_by', 'due', 'epoch', 'heard', 'times', 'told')
+
+    def __init__(self, claimed_by: int, epoch: int, due: int) -> None:
+        self.claimed_by = claimed_by
+        self.epoch = epoch
+        self.due = due
+        self.heard = 1 << claimed_by
+        self.times = 0
+        self.told: dict[int, OutcomeNotification] = {}
+
+    def hear(self, place: int, epoch: int, due: int) -> None:
+        """Record a robot's claim."""
+        self.epoch = max(self.epoch, epoch)
+        if not self.heard >> place & 1:
+            self.heard |= 1 << place
+            self.hope(due)
+
+    def hope(self, due: int) -> None:
+        """Reset the retries; this happens once per robot that claims or reports the subject."""
+        self.due = min(self.due, due)
+        self.times = 0
+
+
+class _Asked:
+    """A robot that was asked for its standings."""
+
+    __slots__ = ('after', 'due', 'named', 'times')
+
+    def __init__(self, now: int) -> None:
+        self.after = ''
+        self.named = 0
+        self.due = now
+        self.times = 0
+
+
+@value
+class Certain:
+    """
+    An outcome confirmed by f + 1 robots.
+
+    :param outcome: outcome of the epoch.
+    :param recent: (epoch, outcome hash) of this epoch and some earlier ones, oldest first.
+    """
+
+    epoch: int
+    outcome: bytes
+    recent: tuple[tuple[int, bytes], ...]
+
+
+class CatchUp:
+    """
+    One robot's catch-up state.
+
+    :param subjects: local state of each subject.
+    :param post: sends a message.
+    :ivar listening: whether this robot is still completely silent.
+    """
+
+    def __init__(
+        self,
+        config: AgreementConfig,
+        robots: tuple[str, ...],
+        me: int,
+        subjects: SubjectTable,
+        post: Post,
+    ) -> None:
+        self._config = config
+        self._thresholds = config.thresholds
+        self._robots = robots
+        self._me = me
+        self._others = tuple(place for place in range(len(robots)) if place != me)
+        self._subjects = subjects
+        self._post = post
+        self._wanted: dict[str, _Wanted] = {}
+        self._claims: Counter[int] = Counter()
+        self._told_bytes: Counter[int] = Counter()
+        self._asked: dict[int, _Asked] = {}
+        self._next = me
+        self._answered: set[int] = set()
+        # Last epoch, by subject, in which a robot that lost its state stays silent.
+        self._silent_to: dict[str, int] = {}
+        self.listening = config.lost and bool(self._others)
+
+    @property
+    def idle(self) -> bool:
+        """Whether no timer-driven work is pending."""
+        return not self._wanted and not self._asked
+
+    def mute(self, subject: str, epoch: int) -> bool:
+        """Return whether this robot may have voted in an epoch before losing its state."""
+        return self.listening or epoch <= self._silent_to.get(subject, 0)
+
+    @property
+    def recovering(self) -> bool:
+        """Whether this robot must still stay silent in any epoch."""
+        if self.listening:
+            return True
+        for name, epoch in tuple(self._silent_to.items()):
+            if self._subjects.settled(name) >= epoch:
+                del self._silent_to[name]
+        return bool(self._silent_to)
+
+    # -- standings ------------------------------------------------------------------------------
+
+    def look_around(self, now: int) -> None:
+        """Request standings from f + 1 robots, or from all if this one lost its state."""
+        self._answered.clear()
+        wanted = len(self._others) if self.listening else self._thresholds.honest
+        for _ in range(min(wanted, len(self._others))):
+            self._ask_another(now)
+
+    def _ask_another(self, now: int) -> None:
+        for _ in self._others:
+            self._next = (self._next + 1) % len(self._robots)
+            if self._next in self._others and self._next not in self._asked:
+                self._asked[self._next] = _Asked(now)
+                return
+
+    def standings(self, place: int, page: Standings, now: int) -> None:
+        """Process a requested page of a robot's standings."""
+        asked = self._asked.get(place)
+        if asked is None or page.after != asked.after:
+            return
+        asked.named += len(page.standings)
+        if asked.named > self._config.subjects_max:
+            # No honest robot has this many subjects, and paging might never finish. Discard the
+            # response.
+            del self._asked[place]
+            return
+        for name, settled, newest in page.standings:
+            if settled > self._subjects.settled(name):
+                self._want(place, name, settled, now)
+            if self.listening:
+                # A faulty robot can keep this one silent in a subject, but cannot make it
+                # contradict itself: having lost its disk, it counts as faulty in the instances that
+                # were in progress.
+                epoch = max(settled, newest, self._silent_to.get(name, 0))
+                self._silent_to[name] = epoch
+                if newest > settled:
+                    # The peers will settle this epoch without this robot, and none will send a
+                    # claim.
+                    self._want(self._me, name, newest, now + self._config.resend_ticks)
+        if page.more and page.standings and page.standings[-1][0] > asked.after:
+            asked.after = page.standings[-1][0]
+            asked.due, asked.times = now, 0
+            return
+        del self._asked[place]
+        self._answered.add(place)
+        if self.listening and len(self._answered) >= self._thresholds.heard:
+            self.listening = False
+
+    # -- outcomes -------------------------------------------------------------------------------
+
+    def behind(self, place: int, name: str, epoch: int, now: int) -> None:
+        """Record a robot's claim that an epoch is settled that is not settled here."""
+        # Delay the query, since the epoch may be about to settle here too.
+        self._want(place, name, epoch, now + self._config.resend_ticks)
+
+    def _want(self, place: int, name: str, epoch: int, due: int) -> None:
+        wanted = self._wanted.get(name)
+        if wanted is not None:
+            wanted.hear(place, epoch, due)
+        elif self._claims[place] < CLAIMS_MAX:
+            self._claims[place] += 1
+            self._wanted[name] = _Wanted(place, epoch, due)
+
+    def _want_no_more(self, name: str) -> None:
+        wanted = self._wanted.pop(name)
+        self._claims[wanted.claimed_by] -= 1
+        self._forget_told(wanted)
+
+    def _forget_told(self, wanted: _Wanted) -> None:
+        for place, told in wanted.told.items():
+            self._told_bytes[place] -= len(told.outcome)
+        wanted.told.clear()
+
+    def told(self, place: int, told: OutcomeNotification, now: int) -> Certain | None:
+        """
+        Process another robot's report of a subject's outcome.
+
+        :returns: a confirmed outcome newer than ours, or None if there is none yet.
+        """
+        name = told.subject
+        settled = self._subjects.settled(name)
+        if not told.recent or told.recent[-1][0] <= settled:
+            return None
+        if digest(told.outcome) != told.recent[-1][1]:
+            return None
+        if self._subjects.get(name) is not None:
+            self.behind(place, name, told.recent[-1][0], now)
+        wanted = self._wanted.get(name)
+        if wanted is None:
+            return None
+        first = place not in wanted.told
+        if not self._note(wanted, place, told):
+            return None
+        if first:
+            wanted.hope(now + self._config.resend_ticks)
+        said: dict[tuple[int, bytes], set[int]] = {}
+        for robot, each in wanted.told.items():
+            for epoch, outcome in each.recent:
+                said.setdefault((epoch, outcome), set()).add(robot)
+        certain = [key for key, by in said.items() if len(by) >= self._thresholds.honest]
+        new = sorted(key for key in certain if key[0] > settled)
+        # The newest confirmed epoch is some robot's latest, so its report has the full outcome.
+        for count in range(len(new), 0, -1):
+            epoch = new[count - 1][0]
+            for each in wanted.told.values():
+                if each.recent[-1] == new[count - 1]:
+                    found = Certain(epoch, each.outcome, tuple(new[:count]))
+                    if epoch >= wanted.epoch:
+                        self._want_no_more(name)
+                    else:
+                        self._forget_told(wanted)
+                    return found
+        return None
+
+    def _note(self, wanted: _Wanted, place: int, told: OutcomeNotification) -> bool:
+        """Store a robot's report; return False if that would exceed its quota."""
+        before = wanted.told.get(place)
+        spared = 0 if before is None else len(before.outcome)
+        total = self._told_bytes[place] - spared + len(told.outcome)
+        if total > max(TOLD_BYTES_MAX, self._config.outcome_bytes_max):
+            return False
+        self._told_bytes[place] = total
+        wanted.told[place] = told
+        return True
+
+    # -- time -----------------------------------------------------------------------------------
+
+    def tick(self, now: int) -> None:
+        """Retry the unanswered requests."""
+        for place, asked in tuple(self._asked.items()):
+            if now < asked.due or self._claims[place] + STANDINGS_MAX > CLAIMS_MAX:
+                continue
+            if asked.times >= STANDINGS_TIMES_MAX and not self.listening:
+                del self._asked[place]
+                if len(self._answered) + len(self._asked) < self._thresholds.honest:
+                    self._ask_another(now)
+                continue
+            asked.due = now + self._wait(asked.times)
+            asked.times += 1
+            self._post((self._robots[place],), StandingsWanted(asked.after))
+        count = 0
+        for name, wanted in tuple(self._wanted.items()):
+            if now < wanted.due:
+                continue
+            settled = self._subjects.settled(name)
+            if wanted.times >= ASKED_TIMES_MAX or settled >= wanted.epoch:
+                self._want_no_more(name)
+                continue
+            wanted.due = now + self._wait(wanted.times)
+            wanted.times += 1
+            self._post((), OutcomeWanted(name, settled))
+            count += 1
+            if count >= ASKED_A_TICK_MAX:
+                return
+
+    def _wait(self, times: int) -> int:
+        return self._config.resend_ticks * min(1 << times, BACKOFF_MAX)

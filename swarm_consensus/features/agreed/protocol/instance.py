@@ -1,0 +1,227 @@
+"""Local state of one instance: the protocol, evidence and retransmission timers."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
+from swarm_consensus.features.agreed.protocol.effects import Contradiction, InputKept, SaidKept
+from swarm_consensus.features.agreed.protocol.messages import Piece, PiecesWanted, Statement
+from swarm_consensus.features.agreed.protocol.pending import Pending
+from swarm_consensus.features.agreed.protocol.slots import Slot, contradiction, slots
+from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
+
+# Maximum number of messages kept as evidence per robot and instance, each with new content. An
+# honest robot sends only a few; contradictions beyond the limit cannot be proven.
+EVIDENCE_MAX = 32
+
+
+class _Heard:
+    """One robot's messages that can be used as evidence."""
+
+    __slots__ = ('messages', 'slots')
+
+    def __init__(self) -> None:
+        self.messages: list[tuple[Statement | Piece, object]] = []
+        self.slots: set[Slot] = set()
+
+
+class Instance:
+    """
+    An agreement instance, from its first message until it is no longer needed.
+
+    :param subset: protocol state for the subject and epoch.
+    :param opener: index of the robot that sent the first message.
+    :ivar passed: mask of the robots that reported settling this instance or a newer one.
+    :ivar accused: mask of the robots whose contradiction has been reported.
+    :ivar told: whether the vector has been delivered.
+    :ivar budgeted: copy of `AgreementConfig.budgeted`.
+    """
+
+    def __init__(
+        self,
+        rules: SubsetRules,
+        subset: CommonSubset,
+        subject: str,
+        epoch: int,
+        opener: int,
+        config: AgreementConfig,
+        now: int,
+    ) -> None:
+        self.subset = subset
+        self.subject = subject
+        self.epoch = epoch
+        self.opener = opener
+        self.passed = 0
+        self.accused = 0
+        self.told = False
+        self.repetitions = 0
+        self._repeated = False
+        self.budgeted = config.budgeted
+        self._rules = rules
+        self._resend_ticks = self._wait = config.resend_ticks
+        self._due = now + self._wait
+        self._heard: dict[int, _Heard] = {}
+        self._outcomes: dict[int, bytes] = {}
+        self._kept: set[int] = set()
+        self._answered: dict[int, int] = {}
+        self._all_answered = now
+        self._pulled: dict[int, int] = {}
+        self._offers = 0
+
+    # -- time -----------------------------------------------------------------------------------
+
+    def progressed(self, now: int) -> None:
+        """Restart the retransmission timer after this robot made progress."""
+        if not self.budgeted:
+            self._wait = self._resend_ticks
+        elif not self._repeated:
+            self._wait = max(self._resend_ticks, self._wait // 2)
+        # After a retransmission, keep the longer wait (Karn's rule; RFC 6298, 5): responses may
+        # just be queued, and resending messages that were not lost would fill the queues.
+        self._repeated = False
+        self._due = now + self._wait
+
+    def due(self, now: int) -> bool:
+        """Return whether a full retransmission is due, and back off if so."""
+        if now < self._due:
+            return False
+        self._wait = min(2 * self._wait, BACKOFF_MAX * self._resend_ticks)
+        self._due = now + self._wait
+        self._all_answered = now + self._wait // 2
+        self.repetitions += 1
+        self._repeated = True
+        return True
+
+    def may_answer(self, robot: int, now: int) -> bool:
+        """
+        Return whether the rate limit allows answering a lagging robot.
+
+        Under a byte budget the answer is broadcast at no extra cost, so it also serves robots that
+        ask shortly afterward (as in Floyd et al., "A reliable multicast framework", 1997).
+        """
+        if self.budgeted:
+            if now < self._all_answered:
+                return False
+            self._all_answered = now + self._wait // 2
+            return True
+        if now < self._answered.get(robot, 0):
+            return False
+        self._answered[robot] = now + max(1, self._resend_ticks // 2)
+        return True
+
+    def pull(self, pending: Pending, muted: Collection[int]) -> None:
+        """
+        Request confirmed but missing values, from a different holder each time.
+
+        The first call sends no request, because the value may still be in flight.
+
+        :param muted: robots whose messages are ignored.
+        """
+        me = self._rules.me
+        for proposer, root, indexes, mask in self.subset.wanted():
+            holders = [
+                place
+                for place in range(len(self._rules.robots))
+                if mask >> place & 1 and place != me and place not in muted
+            ]
+            count = self._pulled.get(proposer, 0)
+            self._pulled[proposer] = count + 1
+            if count and (holders or proposer != me):
+                place = holders[(count - 1) % len(holders)] if holders else proposer
+                wanted = PiecesWanted(self.subject, self.epoch, proposer, root, indexes)
+                pending.post((self._rules.robots[place],), wanted)
+
+    def offer(self) -> tuple[Piece, ...]:
+        """
+        Return a piece of this robot's input for peers that may lack it; () if all have it.
+
+        One piece is enough, because its receiver requests the rest. Each call returns a different
+        piece.
+        """
+        everybody = (1 << len(self._rules.robots)) - 1
+        if self.subset.holders_of_mine() == everybody:
+            return ()
+        pieces = self.subset.own_pieces()
+        self._offers += 1
+        return pieces[self._offers % len(pieces) :][:1] if pieces else ()
+
+    # -- persistence -------------------------------------------------------------------------------
+
+    def flush(self, pending: Pending, now: int, end: bool = False) -> None:
+        """
+        Persist and send new statements.
+
+        :param end: whether to also announce completion, which is not urgent and is batched on
+            ticks.
+        """
+        voice = self.subset.voice
+        if voice.silent and not (end and voice.settled_untold):
+            return
+        if not voice.silent:
+            self.progressed(now)
+        if voice.binds:
+            self._keep(pending)
+        pending.post((), voice.take_new(end))
+
+    def _keep(self, pending: Pending) -> None:
+        """Persist the state that must be durable before new statements are sent."""
+        statement = self.subset.voice.everything(False)
+        pending.keep(SaidKept(statement))
+        for proposer, _ in statement.echoes:
+            value = self.subset.held(proposer)
+            if proposer not in self._kept and value is not None:
+                self._kept.add(proposer)
+                pending.keep(InputKept(self.subject, self.epoch, proposer, value))
+
+    def restored(self, proposers: Iterable[int]) -> None:
+        """Record which inputs are already on disk."""
+        self._kept.update(proposers)
+
+    @property
+    def kept(self) -> frozenset[int]:
+        """Proposers whose inputs are on disk."""
+        return frozenset(self._kept)
+
+    # -- evidence -------------------------------------------------------------------------------
+
+    def hear_settled(self, sender: int, outcome: bytes) -> bool:
+        """Record that a robot has settled; return False if it reported another outcome before."""
+        self.passed |= 1 << sender
+        return self._outcomes.setdefault(sender, outcome) == outcome
+
+    def remember(self, sender: int, message: Statement | Piece, witness: object) -> None:
+        """Keep a message as evidence if it has a witness and new content."""
+        if witness is None:
+            return
+        if isinstance(message, Piece):
+            said: set[Slot] = {('piece',)} if message.proposer == sender else set()
+        else:
+            said = {slot for slot, _ in slots(message)}
+        heard = self._heard.setdefault(sender, _Heard())
+        if not said <= heard.slots and len(heard.messages) < EVIDENCE_MAX:
+            heard.slots |= said
+            heard.messages.append((message, witness))
+
+    def evidence(
+        self, sender: int, message: Statement | Piece
+    ) -> tuple[Statement | Piece, object] | None:
+        """Return a stored message from the same robot that the new one contradicts, if any."""
+        heard = self._heard.get(sender)
+        for earlier, witness in () if heard is None else heard.messages:
+            if contradiction(earlier, message, sender, self._rules.pieces):
+                return earlier, witness
+        return None
+
+    def accuse(
+        self, sender: int, message: Statement | Piece, witness: object
+    ) -> Contradiction | None:
+        """Return proof of a robot's contradiction once, or None if there is no proof."""
+        if witness is None or self.accused >> sender & 1:
+            return None
+        first = self.evidence(sender, message)
+        if first is None:
+            return None
+        self.accused |= 1 << sender
+        robot = self._rules.robots[sender]
+        return Contradiction(robot, self.subject, self.epoch, first, (message, witness))

@@ -1,0 +1,83 @@
+"""
+Quorum arithmetic.
+
+With Byzantine robots, any two quorums must share an honest robot, which requires n >= 3f + 1. With
+crash faults only, any two majorities must overlap, which requires n >= 2f + 1.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
+from swarm_consensus.protocols.values import value
+
+
+def faults_most(robots: int, lies: bool) -> int:
+    """Return how many faulty robots a swarm of this size tolerates."""
+    return (robots - 1) // (3 if lies else 2)
+
+
+@value
+class QuorumSizes:
+    """
+    Vote thresholds used by the agreement rules.
+
+    :param robots: n, size of the swarm.
+    :param faults: f, maximum number of faulty robots.
+    :param lies: whether faulty robots may do anything (Byzantine), or only stop (crash).
+    :raises AgreementConfigError: this many faulty robots could break the agreement or block it
+        forever.
+    """
+
+    robots: int
+    faults: int
+    lies: bool
+
+    def __post_init__(self) -> None:
+        if self.robots < 1 or self.faults < 0:
+            raise AgreementConfigError(
+                f'{self.robots} robots of which {self.faults} are faulty: no swarm'
+            )
+        most = faults_most(self.robots, self.lies)
+        if self.faults <= most:
+            return
+        needed = (3 if self.lies else 2) * self.faults + 1
+        why = (
+            f'{self.faults} {"liar" if self.faults == 1 else "liars"} among {self.robots} robots '
+            'could tell two halves of the others different things, and both would believe it'
+            if self.lies
+            else f'of {self.robots} robots {self.robots - self.faults} are no majority, so two '
+            'parts of the swarm could decide differently'
+        )
+        raise AgreementConfigError(
+            f'{why}; it takes {needed} robots to bear {self.faults}, and {self.robots} bear {most}'
+        )
+
+    @property
+    def heard(self) -> int:
+        """Number of robots that can safely be waited for: n - f."""
+        return self.robots - self.faults
+
+    @property
+    def honest(self) -> int:
+        """Number of senders that includes at least one honest robot."""
+        return self.faults + 1 if self.lies else 1
+
+    @property
+    def lasting(self) -> int:
+        """Number of holders that includes at least one surviving robot: f + 1."""
+        return self.faults + 1
+
+    @property
+    def echo(self) -> int:
+        """Number of echoes that rules out another value (Bracha): more than (n + f) / 2."""
+        return (self.robots + self.faults) // 2 + 1
+
+    @property
+    def majority(self) -> int:
+        """Size of a majority of all robots."""
+        return self.robots // 2 + 1
+
+    @property
+    def honest_majority(self) -> int:
+        """Number of senders that includes f + 1 honest robots: 2f + 1."""
+        return 2 * self.faults + 1

@@ -1,0 +1,113 @@
+"""Local state of the subjects: settled epochs and running instances."""
+
+from __future__ import annotations
+
+from bisect import bisect_right, insort
+from collections.abc import Iterator
+from hashlib import blake2b
+
+from swarm_consensus.features.agreed.protocol.effects import SubjectKept
+from swarm_consensus.features.agreed.protocol.instance import Instance
+from swarm_consensus.features.agreed.protocol.messages import RECENT_MAX
+
+
+def standing_hash(subject: str, epoch: int) -> int:
+    """
+    Return a hash of a subject's state, below 2^63; 0 if no epoch is settled.
+
+    The hashes of all subjects are combined with XOR, so each can be updated independently.
+    """
+    if not epoch:
+        return 0
+    hashed = blake2b(epoch.to_bytes(8, 'big') + subject.encode(), digest_size=8)
+    return int.from_bytes(hashed.digest(), 'big') >> 1
+
+
+class SubjectEpochs:
+    """
+    Local state of one subject.
+
+    :ivar settled: newest epoch with an outcome; 0 if there is none.
+    :ivar outcome: outcome of the newest settled epoch.
+    :ivar recent: (epoch, outcome hash) of the newest settled epochs, oldest first.
+    :ivar live: running instances, and settled ones that peers may still need.
+    :ivar missed: settled epochs in which this robot sent nothing and that peers may still need.
+    """
+
+    __slots__ = ('live', 'missed', 'name', 'outcome', 'recent', 'settled')
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        self.settled = 0
+        self.outcome = b''
+        self.recent: tuple[tuple[int, bytes], ...] = ()
+        self.live: dict[int, Instance] = {}
+        self.missed: tuple[int, ...] = ()
+
+    def settle(self, epoch: int, outcome: bytes, recent: tuple[tuple[int, bytes], ...]) -> None:
+        """Record the outcome of a newer epoch."""
+        self.settled = epoch
+        self.outcome = outcome
+        self.recent = recent[-RECENT_MAX:]
+
+    def digest(self, epoch: int) -> bytes | None:
+        """Return the hash of the outcome of an epoch, if it is a recent one."""
+        return dict(self.recent).get(epoch)
+
+    def kept(self) -> SubjectKept:
+        """Return the subject's state in its stored form."""
+        return SubjectKept(self.name, self.settled, self.outcome, self.recent, self.missed)
+
+    @property
+    def newest(self) -> int:
+        """Return the newest settled or running epoch."""
+        return max(self.settled, *self.live) if self.live else self.settled
+
+
+class SubjectTable:
+    """
+    All subjects with a settled or running epoch at this robot.
+
+    :param most: maximum number of subjects.
+    """
+
+    def __init__(self, most: int) -> None:
+        self._most = most
+        self._by_name: dict[str, SubjectEpochs] = {}
+        self._names: list[str] = []
+
+    def __iter__(self) -> Iterator[SubjectEpochs]:
+        return iter(self._by_name.values())
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+    def __getitem__(self, name: str) -> SubjectEpochs:
+        return self._by_name[name]
+
+    def get(self, name: str) -> SubjectEpochs | None:
+        """Return a subject, if it is known."""
+        return self._by_name.get(name)
+
+    def settled(self, name: str) -> int:
+        """Return a subject's newest settled epoch, or 0 if there is none."""
+        record = self._by_name.get(name)
+        return 0 if record is None else record.settled
+
+    def room(self, name: str) -> bool:
+        """Return whether a subject is known or can still be added."""
+        return name in self._by_name or len(self._names) < self._most
+
+    def open(self, name: str) -> SubjectEpochs:
+        """Return a subject, creating it if necessary."""
+        record = self._by_name.get(name)
+        if record is None:
+            record = self._by_name[name] = SubjectEpochs(name)
+            insort(self._names, name)
+        return record
+
+    def page(self, after: str, count: int) -> tuple[list[SubjectEpochs], bool]:
+        """Return a sorted page of the subjects after a name, and whether more follow."""
+        at = bisect_right(self._names, after)
+        names = self._names[at : at + count]
+        return [self._by_name[name] for name in names], at + count < len(self._names)

@@ -1,0 +1,1 @@
+"""Runtime behaviour of the level `agreed`. Imports no ROS."""

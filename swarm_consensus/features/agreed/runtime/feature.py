@@ -1,0 +1,396 @@
+"""
+Executes the agreement's effects (features/agreed/protocol/effects.py): persist, send, evaluate,
+publish.
+
+Messages are sent only after they are persisted. While the disk is full, this level is paused: the
+robot appears crashed to its peers and resumes once space is available.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass
+from typing import Any
+
+from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.decision.types import Level
+from swarm_consensus.features.agreed.protocol.agreement import Agreement
+from swarm_consensus.features.agreed.protocol.config import AgreementConfig
+from swarm_consensus.features.agreed.protocol.effects import (
+    KEPT_TYPES,
+    AgreementEffects,
+    AgreementSend,
+    Kept,
+)
+from swarm_consensus.features.agreed.protocol.messages import (
+    MESSAGE_TYPES,
+    Message,
+    Piece,
+    Statement,
+)
+from swarm_consensus.features.agreed.runtime.accusations import Accusation, Accusations
+from swarm_consensus.features.agreed.runtime.outcomes import (
+    BALLOT_OVERHEAD_BYTES,
+    OUTCOME_OVERHEAD_BYTES,
+)
+from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
+from swarm_consensus.features.shared_state.runtime.records import split_records
+from swarm_consensus.runtime.config import RuntimeConfig
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import NEVER, Feature
+from swarm_consensus.runtime.subject_events import DecisionMade
+from swarm_consensus.runtime.wire import MESSAGES, RECORDS
+from swarm_consensus.storage.errors import StorageFull
+from swarm_consensus.transport.frame import Frame, TrafficClass, batch_bytes_max
+from swarm_consensus.transport.guard import Receipt
+from swarm_consensus.transport.hashes import swarm_hash
+from swarm_consensus.transport.threshold_coin import ThresholdCoin
+
+PIECE_BYTES_MAX = 8192
+# How long a robot waits to batch similar messages, unless all peers have been heard from. Robots
+# send at nearly the same time, and each frame costs one signature plus one verification per peer.
+LINGER_NS = 1_000_000
+# With this many epochs in progress, their messages are batched. The linger time grows by LINGER_NS
+# per EPOCHS_TOGETHER epochs, up to LINGER_FACTOR_MAX times.
+EPOCHS_TOGETHER = 8
+LINGER_FACTOR_MAX = 5
+# Maximum number of ticks to catch up on after a pause; the timers of this level need no more.
+TICKS_MAX = 8
+# Number of ticks that count as one while messages wait for the byte budget.
+WAITING_TICKS = 32
+# Maximum number of heartbeats with a different state hash before this robot resynchronizes.
+PATIENCE_MAX = 16
+
+AGREEMENT_MESSAGES = (*MESSAGE_TYPES, Accusation)
+
+
+def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
+    """
+    Return the agreement configuration.
+
+    :param lost: whether the records of this robot's earlier messages were lost.
+    """
+    frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
+    return AgreementConfig(
+        robot=config.robot,
+        # A guest gets its own slot in an agreement that never runs.
+        robots=config.robots + ((config.robot,) if config.guest else ()),
+        faults_max=config.agreed_faults,
+        lies=config.agreed_lies,
+        resend_ticks=max(1, config.agreed_resend_ns // config.tick_ns),
+        window=config.agreed_window,
+        instances_max=config.agreed_instances_max,
+        value_bytes_max=config.value_bytes_max + BALLOT_OVERHEAD_BYTES,
+        outcome_bytes_max=min(
+            config.value_bytes_max + OUTCOME_OVERHEAD_BYTES, config.frame_bytes_max - 2_000
+        ),
+        piece_bytes=min(PIECE_BYTES_MAX, frame_bytes // 2),
+        budgeted=config.bytes_per_second > 0,
+        lost=lost,
+    )
+
+
+@dataclass(slots=True)
+class _Differing:
+    """
+    Backoff state for a peer whose subject state differs from ours.
+
+    :ivar signs: number of differing heartbeats since the last resynchronization.
+    :ivar patience: number of differing heartbeats that triggers the next resynchronization.
+    """
+
+    signs: int = 0
+    patience: int = 2
+
+
+class AgreedFeature(Feature):
+    """
+    Runtime feature that runs level AGREED on one robot.
+
+    :ivar used: whether any subject is decided at this level.
+    """
+
+    messages = AGREEMENT_MESSAGES
+    needs_disk = False
+
+    def __init__(self, core: Core) -> None:
+        config = core.config
+        records, _ = split_records(core.records)
+        kept: list[Kept] = []
+        proofs: list[Accusation] = []
+        for record in records:
+            if record.data is not None and record.key != RECORDS_LOST_KEY:
+                found = RECORDS.decode(record.data)
+                if isinstance(found, KEPT_TYPES):
+                    kept.append(found)
+                elif isinstance(found, Accusation):
+                    proofs.append(found)
+        self._raft = core.raft
+        self._sender = core.sender
+        self._members = core.members
+        self._touched = core.touched
+        self._storage = core.storage
+        self._requests = core.requests
+        self._request_ids = core.request_ids
+        coin = None if core.keys is None else ThresholdCoin(core.keys)
+        self.agreement = Agreement(
+            agreement_config(config, core.records_lost), coin, core.random, kept, self._serves
+        )
+        session = f'{config.robot}:{core.incarnation}'
+        self.subjects = AgreedSubjects(config, self.agreement, session, core.deciding)
+        self.accusations = Accusations(
+            config, swarm_hash(config.swarm), self.agreement, MESSAGES, core.verifier
+        )
+        for proof in proofs:
+            self.accusations.restore(proof)
+        self._lost = core.records_lost and self.agreement.recovering
+        self._differing: dict[str, _Differing] = {}
+        self._records: list[Record] = []
+        self._tell: list[tuple[Accusation, tuple[str, ...]]] = []
+        self._held: AgreementEffects | None = None
+        self._ticks = 0
+        # Republish the decisions from before the reboot, which current subscribers have not
+        # received.
+        self._restored = [DecisionMade(decision) for decision in self.subjects.in_force()]
+        # Creation time of the oldest message waiting to be batched; -1 if there is none.
+        self._said_ns = -1
+        # A swarm with no policy at this level sends no messages for it.
+        wanted = any(policy.level is Level.AGREED for policy in config.policies)
+        self.used = wanted and not config.guest
+        self.dormant = not wanted and not proofs
+        self.look_around()
+
+    def _serves(self, subject: str) -> bool:
+        return self.subjects.serves(subject)
+
+    @property
+    def held(self) -> bool:
+        """Return whether this level is paused because the disk is full."""
+        return self._held is not None
+
+    @property
+    def idle(self) -> bool:
+        """Return whether no timer is pending."""
+        return self._held is None and self.agreement.idle and not self.subjects.open
+
+    @property
+    def standing_hash(self) -> int:
+        """Return a hash of the state on which the robots converge at this level."""
+        return self.agreement.standing_hash ^ self.accusations.standing_hash
+
+    def dropped(self) -> dict[str, int]:
+        """Return the number of dropped messages by reason."""
+        return {f'AGREEMENT_{name}': count for name, count in self.agreement.dropped.items()}
+
+    def status(self) -> dict[str, Any]:
+        """Return the status fields of the agreement."""
+        return {
+            'agreed_quorum_size': self.agreement.config.thresholds.heard,
+            'agreed_open': self.agreement.under_way,
+            'accused': self.accusations.accused,
+        }
+
+    def look_around(self) -> None:
+        """Resynchronize after this robot or a peer was disconnected."""
+        if self.used:
+            self.agreement.returned()
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return when the pending batch must be sent; None if it is empty or blocked."""
+        if self._said_ns < 0 or self.held or self._queued:
+            return None
+        return self._said_ns + self._linger_ns
+
+    @property
+    def _queued(self) -> bool:
+        """
+        Return whether messages of this level are waiting for the byte budget.
+
+        New messages are held back meanwhile, so that they can be merged with later ones.
+        """
+        return self._sender.waits(TrafficClass.AGREEMENT)
+
+    @property
+    def _linger_ns(self) -> int:
+        factor = 1 + self.agreement.under_way // EPOCHS_TOGETHER
+        return LINGER_NS * min(factor, LINGER_FACTOR_MAX)
+
+    def compare(self, peer: str, standing: int) -> None:
+        """
+        Compare the state hash in a peer's heartbeat with ours.
+
+        Messages are not retransmitted forever, so without this check a robot could miss an epoch or
+        an equivocation proof without noticing. Resynchronization backs off while the difference
+        persists: a busy swarm always differs, and a faulty robot may.
+        """
+        if not self.used:
+            return
+        if standing == self.standing_hash:
+            self._differing.pop(peer, None)
+            return
+        differing = self._differing.setdefault(peer, _Differing())
+        differing.signs += 1
+        if differing.signs >= differing.patience:
+            differing.signs = 0
+            differing.patience = min(2 * differing.patience, PATIENCE_MAX)
+            self.agreement.returned()
+            self._tell += [(proof, (peer,)) for proof in self.accusations.proofs]
+
+    def receive(
+        self,
+        receipt: Receipt[object],
+        message: Message | Accusation,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Process a message of this level."""
+        sender, frame = receipt.sender, receipt.frame
+        if self._held is not None or not self.used:
+            return
+        if isinstance(message, Accusation):
+            self._note_proof(self.accusations.told(sender, message, outputs))
+        elif _evades_proof(message, frame):
+            self.agreement.dropped['WRONG_CLASS'] += 1
+        else:
+            self.agreement.receive(sender, message, frame)
+
+    def _note_proof(self, found: tuple[Record, Accusation] | None) -> None:
+        if found is not None:
+            record, proof = found
+            self._records.append(record)
+            self._tell.append((proof, ()))
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """
+        Advance the timers by `ticks`.
+
+        Retransmission timers run slower while messages wait for the byte budget, since no peer can
+        have answered yet.
+        """
+        before = self._ticks
+        self._ticks += ticks
+        if self._queued:
+            ticks = self._ticks // WAITING_TICKS - before // WAITING_TICKS
+        if self._held is None and self.used:
+            for _ in range(min(ticks, TICKS_MAX)):
+                self.agreement.tick()
+        self.accusations.exclude(self._raft, self._request_ids, self._ticks)
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return 1 if a timer is pending, otherwise NEVER."""
+        return NEVER if self.idle else 1
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Evaluate the subjects of this level and execute the resulting effects."""
+        if not self.used:
+            return
+        self._carry_out(now_ns, outputs)
+        if self.held:
+            return
+        subjects = self.subjects
+        news = subjects.take_news()
+        looked_at: Collection[str] = subjects.open if ticked else news
+        waited_for = [each for each in self._requests.waited_for() if subjects.serves(each)]
+        if not looked_at and not waited_for:
+            return
+        alive = self._members.named_alive(now_ns)
+        while looked_at:
+            room = self._sender.room(TrafficClass.AGREEMENT)
+            subjects.judge(looked_at, now_ns, alive, outputs, room)
+            self._carry_out(now_ns, outputs)
+            # A finished epoch may allow the next one to start.
+            looked_at = subjects.take_news()
+        has_quorum = subjects.has_quorum(alive)
+        for subject in waited_for:
+            if ticked or subject in self._touched:
+                view = subjects.view(subject, now_ns)
+                self._requests.progress(subject, view, has_quorum, outputs)
+
+    def expire(self, now_ns: int, outputs: list[Output]) -> None:
+        """Expire the requests whose deadline has passed."""
+        self.subjects.expire(now_ns, self._members.named_alive(now_ns), outputs)
+
+    def _carry_out(self, now_ns: int, outputs: list[Output]) -> None:
+        """Execute the agreement's effects in the required order."""
+        if self._restored:
+            before = len(outputs)
+            outputs += self._restored
+            self._restored = []
+            self._tell_waiting(outputs, before)
+        while True:
+            queued = self._queued
+            hold = queued or self._said_ns < 0 or now_ns - self._said_ns < self._linger_ns
+            many = queued or self.agreement.under_way >= EPOCHS_TOGETHER
+            effects = self._held or self.agreement.take_effects(hold, many)
+            if not self.agreement.waiting:
+                self._said_ns = -1
+            elif self._said_ns < 0:
+                self._said_ns = now_ns
+            if effects is None and not self._records and not self._tell:
+                return
+            effects = effects or AgreementEffects()
+            if not self._write(effects, outputs):
+                return
+            sends: Iterable[AgreementSend] = effects.send
+            if self._sender.budgeted:
+                # A peer joins an epoch as soon as it learns of it, so send our input first.
+                sends = sorted(sends, key=lambda send: not isinstance(send.message, Piece))
+            for send in sends:
+                self._sender.offer(send.message, send.to)
+            for accusation, to in self._tell:
+                self._sender.offer(accusation, to)
+            self._tell.clear()
+            for opened in effects.opened:
+                self.subjects.opened(opened.subject, opened.epoch, now_ns)
+            before = len(outputs)
+            for news in effects.caught_up:
+                self.subjects.caught_up(news, now_ns, outputs)
+            for decided in effects.decided:
+                self.subjects.decided(decided, now_ns, outputs)
+            self._tell_waiting(outputs, before)
+            for found in effects.contradictions:
+                proof = self.accusations.proof_of(found)
+                if proof is not None:
+                    self._note_proof(self.accusations.accuse(proof, outputs))
+
+    def _write(self, effects: AgreementEffects, outputs: list[Output]) -> bool:
+        """Persist the pending records and return whether that succeeded."""
+        records = [
+            Record(key, None if kept is None else RECORDS.encode(kept))
+            for key, kept in effects.keep
+        ]
+        records += self._records
+        if self._lost and not self.agreement.recovering:
+            # Recovery from the lost records is complete.
+            records.append(Record(RECORDS_LOST_KEY, None))
+        if records:
+            try:
+                self._storage.write_records(records)
+            except StorageFull as error:
+                if self._held is None:
+                    outputs.append(Notice(f'the level agreed has stopped: {error}', warning=True))
+                self._held = effects
+                return False
+        if self._held is not None:
+            outputs.append(Notice('there is room on the disk; the level agreed goes on'))
+            self._held = None
+        self._lost = self._lost and self.agreement.recovering
+        self._records = []
+        return True
+
+    def _tell_waiting(self, outputs: list[Output], before: int) -> None:
+        """Respond to the requests that wait for the decisions just made."""
+        for output in outputs[before:]:
+            if isinstance(output, DecisionMade):
+                self._requests.decided(output.decision, outputs)
+
+
+def _evades_proof(message: Message, frame: Frame | None) -> bool:
+    """Return whether a message arrived in a frame too large to be used in a proof."""
+    return (
+        isinstance(message, (Piece, Statement))
+        and frame is not None
+        and frame.header.traffic_class != TrafficClass.AGREEMENT
+    )

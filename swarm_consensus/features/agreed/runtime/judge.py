@@ -1,0 +1,88 @@
+"""Deterministic evaluation of an epoch's ballots at level AGREED."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from swarm_consensus.decision.policy import Policy
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
+from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
+from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
+from swarm_consensus.runtime.audit_events import Vote
+
+
+class BallotJudge:
+    """
+    Evaluates ballots according to their subject's rule.
+
+    :param robots: robot names, sorted in vector order.
+    :param weights: evidence weight of each robot.
+    :param value_bytes_max: maximum value size; a ballot with a larger value is invalid.
+    """
+
+    def __init__(
+        self,
+        robots: Sequence[str],
+        weights: Sequence[float],
+        thresholds: QuorumSizes,
+        value_bytes_max: int,
+    ) -> None:
+        self._robots = tuple(robots)
+        self._weights = tuple(weights)
+        self._thresholds = thresholds
+        self._value_bytes_max = value_bytes_max
+
+    def ballot(self, value: bytes) -> Ballot | None:
+        """Decode the ballot in an input, or return None if it is invalid."""
+        return ballot_of(value, self._value_bytes_max)
+
+    def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
+        """Return the provisional outcome of some ballots, ignoring the quorum."""
+        easy = replace(policy, quorum=1, confidence=0.0, support=1)
+        return judge(easy, self._robots, self._weights, 0, False, dict(ballots), None, 1)
+
+    def judged(
+        self, policy: Policy, ballots: dict[str, Ballot | None], before: EpochOutcome, epoch: int
+    ) -> EpochOutcome:
+        """Return the outcome of an epoch."""
+        thresholds = self._thresholds
+        return judge(
+            policy,
+            self._robots,
+            self._weights,
+            thresholds.faults,
+            thresholds.lies,
+            ballots,
+            before,
+            epoch,
+        )
+
+    def votes(self, policy: Policy, ballots: Mapping[str, Ballot | None]) -> list[Vote]:
+        """Return the evidence in the ballots of an epoch."""
+        return [
+            Vote(robot, ballot.log_likelihood, weight)
+            for robot, weight in zip(self._robots, self._weights, strict=True)
+            if (ballot := ballots[robot]) is not None and has_evidence(policy, ballot)
+        ]
+
+    def met(
+        self,
+        policy: Policy,
+        ballots: dict[str, Ballot | None],
+        before: EpochOutcome,
+        outcome: EpochOutcome,
+    ) -> str:
+        """
+        Return the label whose uncounted evidence met the policy, or '' if there is none.
+
+        With `revise: never`, the rule counts only proposals once there is an answer, and the rule
+        must stay identical on all robots forever. To replace a LOW_CONFIDENCE answer, the robots
+        therefore propose in the next epoch the label that their evidence supported in this one.
+        """
+        if policy.revise or outcome.decided_status is not Status.LOW_CONFIDENCE:
+            return ''
+        found = self.judged(replace(policy, revise=True), ballots, before, outcome.epoch)
+        return found.choice if found.decided_status is Status.DECIDED else ''

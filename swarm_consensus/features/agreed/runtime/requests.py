@@ -1,0 +1,301 @@
+"""
+Tracks pending requests at level AGREED and their responses.
+
+A request id is scoped to one boot of one robot. A retry there is merged with the original request
+and gets the same response, even after completion. Responses are final except for UNKNOWN and
+NO_QUORUM: the ballot may then have been sent, and it takes effect when its epoch ends.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable
+from dataclasses import replace
+
+from swarm_consensus.decision.types import ANY_REVISION, Decision, Level, Status, no_answer
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, answer, in_force
+from swarm_consensus.features.agreed.runtime.outcomes import REQUEST_ID_BYTES_MAX
+from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Proposal, Read
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.subject_events import (
+    DecisionReadRequest,
+    DecisionReadResponse,
+    ProposeRequest,
+    ProposeResponse,
+)
+from swarm_consensus.runtime.wire import BALLOTS
+from swarm_consensus.transport.errors import EncodeError
+
+# Maximum number of pending user requests per robot; further requests are refused.
+WAITING_MAX = 4096
+# Maximum number of responses cached for retries.
+ANSWERS_MAX = 1024
+MAY_YET = 'it may yet be decided'
+TOO_MANY = 'too many requests wait at this robot; try again later'
+
+
+class AgreedRequests:
+    """
+    Pending AGREED requests of one robot.
+
+    :param robot: name of the robot.
+    :param session: prefix of generated request ids, unique to this robot and boot.
+    """
+
+    def __init__(self, robot: str, session: str) -> None:
+        self._robot = robot
+        self._session = session
+        # Subject and result of each finished request, and subject of each pending one.
+        self._answers: OrderedDict[str, tuple[str, Decision]] = OrderedDict()
+        self._under_way: dict[str, str] = {}
+        self._waiting = 0
+        self._numbers = 0
+
+    # -- proposals ------------------------------------------------------------------------------
+
+    def propose(
+        self,
+        request: ProposeRequest,
+        subject_of: Callable[[], AgreedSubject | None],
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """
+        Accept a proposal, or respond to it immediately.
+
+        :param subject_of: returns the proposal's subject, or None if too many subjects are open.
+        """
+        if request.request_id and self._is_ended(request, outputs):
+            return
+        repeated = request.request_id in self._under_way
+        reason = TOO_MANY if self._waiting >= WAITING_MAX else ''
+        if not reason and not repeated:
+            reason = _objection(request)
+        agreed = None if reason else subject_of()
+        if agreed is None:
+            _refuse(request, reason or TOO_MANY, outputs)
+            return
+        request_id = request.request_id
+        if not repeated:
+            self._numbers += 1
+            request_id = request_id or f'{self._session}/{self._numbers}'
+            ballot = replace(_ballot(request), request_id=request_id)
+            agreed.proposals[request_id] = Proposal(ballot, named=bool(request.request_id))
+            self._under_way[request_id] = request.subject
+        proposal = agreed.proposals[request_id]
+        proposal.deadline_ns = max(proposal.deadline_ns, now_ns + request.timeout_ns)
+        proposal.waiting.append((request, now_ns))
+        self._waiting += 1
+
+    def _is_ended(self, request: ProposeRequest, outputs: list[Output]) -> bool:
+        """Respond if the request id has already finished or belongs to another subject."""
+        ended = self._answers.get(request.request_id)
+        subject = self._under_way.get(request.request_id) if ended is None else ended[0]
+        if subject not in (None, request.subject):
+            reason = 'the request id was used for another subject; give each request its own'
+            _refuse(request, reason, outputs)
+            return True
+        if ended is None:
+            return False
+        outputs.append(ProposeResponse(request.key, ended[1]))
+        return True
+
+    def epoch_ended(
+        self,
+        subject: str,
+        agreed: AgreedSubject,
+        request_id: str,
+        outcome: EpochOutcome,
+        now_ns: int,
+        retry_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """
+        Process the outcome of the epoch that contained a proposal.
+
+        :param retry_ns: time to retry the proposal if it had too little support.
+        """
+        proposal = agreed.proposals[request_id]
+        end = outcome.end_of(self._robot, request_id)
+        if end is not None and end.status is not Status.UNDECIDED:
+            self._end(agreed, request_id, answer(subject, outcome, end), now_ns, outputs)
+        elif not proposal.waiting:
+            # The request timed out, and is now known to have had no effect.
+            self._forget(agreed, request_id)
+        else:
+            # The ballot was left out or had too little support: retry until the deadline.
+            proposal.epoch = 0
+            if end is not None:
+                proposal.reason = end.reason or outcome.reason
+                proposal.due_ns = retry_ns
+
+    def epoch_missed(
+        self,
+        subject: str,
+        agreed: AgreedSubject,
+        request_id: str,
+        outcome: EpochOutcome,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """
+        Handle a proposal whose epoch ended without this robot.
+
+        :param outcome: outcome of a later epoch.
+        """
+        found = in_force(subject, outcome)
+        if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
+            reason = (
+                'the epoch that it was in has ended without this robot; read the subject to see '
+                'what was decided'
+            )
+            found = no_answer(subject, Level.AGREED, Status.UNKNOWN, reason)
+        self._end(agreed, request_id, found, now_ns, outputs)
+
+    def _end(
+        self,
+        agreed: AgreedSubject,
+        request_id: str,
+        decision: Decision,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Finish a request and cache its response for retries."""
+        proposal = agreed.proposals[request_id]
+        self._tell(proposal, decision, now_ns, outputs)
+        subject = self._forget(agreed, request_id)
+        if proposal.named:
+            self._answers[request_id] = (subject, replace(decision, subject=subject))
+        while len(self._answers) > ANSWERS_MAX:
+            self._answers.popitem(last=False)
+
+    def _tell(
+        self, proposal: Proposal, decision: Decision, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Respond to each caller waiting for a proposal, with that caller's latency."""
+        for request, asked_ns in proposal.waiting:
+            self._waiting -= 1
+            told = replace(decision, subject=request.subject, latency_s=(now_ns - asked_ns) * 1e-9)
+            outputs.append(ProposeResponse(request.key, told))
+        proposal.waiting.clear()
+
+    def _forget(self, agreed: AgreedSubject, request_id: str) -> str:
+        """Remove a proposal that is no longer in an epoch and return its subject."""
+        del agreed.proposals[request_id]
+        return self._under_way.pop(request_id)
+
+    # -- reads ----------------------------------------------------------------------------------
+
+    def read(
+        self,
+        request: DecisionReadRequest,
+        subject_of: Callable[[], AgreedSubject | None],
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Accept or refuse a linearizable read; see `propose` for `subject_of`."""
+        agreed = None if self._waiting >= WAITING_MAX else subject_of()
+        if agreed is None:
+            outputs.append(DecisionReadResponse(request.key, Status.REFUSED, TOO_MANY, 0, '', ()))
+            return
+        agreed.reads.append(Read(request, now_ns + request.timeout_ns, agreed.ballots))
+        self._waiting += 1
+
+    def confirm_reads(
+        self, agreed: AgreedSubject, number: int, found: Decision | None, outputs: list[Output]
+    ) -> None:
+        """
+        Answer the reads that started before we submitted a ballot that an epoch included.
+
+        :param number: sequence number of the ballot.
+        :param found: the current decision after that epoch.
+        """
+        waiting, agreed.reads = agreed.reads, []
+        for read in waiting:
+            if read.after < number:
+                self._waiting -= 1
+                outputs.append(read_answer(read.request, found))
+            else:
+                agreed.reads.append(read)
+
+    # -- deadlines ------------------------------------------------------------------------------
+
+    def expire(
+        self, agreed: AgreedSubject, now_ns: int, lacking: str, outputs: list[Output]
+    ) -> None:
+        """
+        Expire the requests whose deadline has passed; their epochs continue.
+
+        :param lacking: why no epoch can finish now; '' if one can.
+        """
+        for request_id, proposal in tuple(agreed.proposals.items()):
+            if proposal.waiting and proposal.deadline_ns <= now_ns:
+                self._tell(proposal, _too_late(proposal, lacking), now_ns, outputs)
+                if not proposal.epoch:
+                    self._forget(agreed, request_id)
+        if not agreed.reads:
+            return
+        status, reason = Status.UNKNOWN, 'no epoch ended in time that confirms it'
+        if lacking:
+            status, reason = Status.NO_QUORUM, lacking
+        waiting, agreed.reads = agreed.reads, []
+        for read in waiting:
+            if read.deadline_ns > now_ns:
+                agreed.reads.append(read)
+            else:
+                self._waiting -= 1
+                outputs.append(DecisionReadResponse(read.request.key, status, reason, 0, '', ()))
+
+
+def read_answer(request: DecisionReadRequest, found: Decision | None) -> DecisionReadResponse:
+    """Build the response to a read, with or without a decision."""
+    decisions = () if found is None else (found,)
+    return DecisionReadResponse(request.key, Status.DECIDED, '', 0, '', decisions)
+
+
+def _refuse(request: ProposeRequest, reason: str, outputs: list[Output]) -> None:
+    refusal = no_answer(request.subject, Level.AGREED, Status.REFUSED, reason)
+    outputs.append(ProposeResponse(request.key, refusal))
+
+
+def _ballot(request: ProposeRequest) -> Ballot:
+    return Ballot(
+        choice=request.choice,
+        value=request.value,
+        expected_revision=request.expected_revision,
+        request_id=request.request_id,
+    )
+
+
+def _objection(request: ProposeRequest) -> str:
+    """Return why a proposal is invalid, or '' if it is valid."""
+    if len(request.request_id.encode()) > REQUEST_ID_BYTES_MAX:
+        return f'the request id has more than {REQUEST_ID_BYTES_MAX} bytes'
+    if not request.choice and not request.value:
+        return 'there is neither a choice nor a value in it'
+    try:
+        BALLOTS.encode(_ballot(request))
+    except EncodeError as error:
+        return str(error)
+    return ''
+
+
+def _too_late(proposal: Proposal, lacking: str) -> Decision:
+    """Return the response to a proposal whose deadline has passed."""
+    status = Status.NO_QUORUM if lacking else Status.UNKNOWN
+    if proposal.epoch:
+        # The ballot was already sent, so it takes effect once a quorum is reachable again.
+        reason = f'{lacking or "the deadline passed before the outcome was known"}; {MAY_YET}'
+        return no_answer('', Level.AGREED, status, reason)
+    if lacking:
+        return no_answer('', Level.AGREED, status, lacking)
+    reason = proposal.reason or 'the deadline passed before it was the turn of this proposal'
+    return no_answer('', Level.AGREED, Status.UNDECIDED, reason)
+
+
+def _is_its_decision(ballot: Ballot, found: Decision) -> bool:
+    """Return whether the current decision matches a ballot and its expected revision."""
+    before = ballot.expected_revision
+    return (ballot.choice, ballot.value) == (found.choice, found.value) and (
+        before in (ANY_REVISION, found.revision - 1)
+    )

@@ -1,0 +1,185 @@
+"""
+State of one AGREED subject on one robot: its inputs and pending requests.
+
+This module decides when to submit a ballot; `agreed_subjects.py` manages all subjects and calls the
+agreement.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from swarm_consensus.decision.policy import Policy
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.features.agreed.runtime.beliefs import OwnBelief, OwnEvidence
+from swarm_consensus.protocols.values import value
+from swarm_consensus.runtime.subject_events import DecisionReadRequest, ProposeRequest
+
+
+@dataclass(slots=True)
+class Proposal:
+    """
+    A local proposal whose outcome is not known yet.
+
+    :ivar deadline_ns: latest deadline among the waiting callers.
+    :ivar waiting: waiting requests and their arrival times; several may share a request id. Empty
+        if the deadline passed before the proposal's epoch ended.
+    :ivar named: whether the caller supplied the request id.
+    :ivar epoch: epoch that contains the proposal; 0 if there is none.
+    :ivar due_ns: earliest time to submit the proposal.
+    :ivar reason: why the proposal's last epoch was undecided.
+    """
+
+    ballot: Ballot
+    named: bool = False
+    deadline_ns: int = 0
+    waiting: list[tuple[ProposeRequest, int]] = field(default_factory=list)
+    epoch: int = 0
+    due_ns: int = 0
+    reason: str = ''
+
+
+@value
+class OwnBallot:
+    """
+    An in-flight ballot of this robot.
+
+    :param number: sequence number among this robot's ballots for the subject.
+    :param request_id: id of the proposal in the ballot; '' if there is none.
+    :param evidence: number of the evidence in the ballot; 0 if there is none.
+    """
+
+    number: int
+    request_id: str
+    evidence: int
+    late: bool
+
+
+@dataclass(slots=True)
+class Read:
+    """A linearizable read, which waits for the outcome of a ballot submitted after it."""
+
+    request: DecisionReadRequest
+    deadline_ns: int
+    after: int
+
+
+@dataclass(slots=True)
+class AgreedSubject:
+    """
+    A subject with pending work on this robot.
+
+    :ivar belief: this robot's belief; None if it has not observed the subject.
+    :ivar first_ns: local time of the round's first evidence; None if no round is open.
+    :ivar opened: time at which we learned of each epoch that still lacks our input.
+    :ivar mine: our in-flight ballots, by epoch.
+    :ivar reason: why the last epoch was undecided.
+    :ivar put_ns: when this robot last submitted an input.
+    """
+
+    policy: Policy
+    belief: OwnBelief | None = None
+    first_ns: int | None = None
+    proposals: dict[str, Proposal] = field(default_factory=dict)
+    reads: list[Read] = field(default_factory=list)
+    opened: dict[int, int] = field(default_factory=dict)
+    mine: dict[int, OwnBallot] = field(default_factory=dict)
+    ballots: int = 0
+    reason: str = ''
+    said_no_quorum: bool = False
+    put_ns: int = 0
+
+    @property
+    def idle(self) -> bool:
+        """Whether the subject has no pending work."""
+        return not (
+            self.proposals or self.reads or self.opened or self.mine or self.first_ns is not None
+        )
+
+    # -- ballots -----------------------------------------------------------------------------------
+
+    def fresh(self, now_ns: int, outcome: EpochOutcome) -> OwnEvidence | None:
+        """Return the currently valid evidence, if any."""
+        limit_ns = self.policy.evidence_age_max_ns
+        if self.belief is None or is_final(self.policy, outcome):
+            return None
+        evidence = self.belief.evidence
+        return None if limit_ns and now_ns - evidence.born_ns > limit_ns else evidence
+
+    def late(self, now_ns: int) -> bool:
+        """Return whether the round's deadline has passed on this robot."""
+        return self.first_ns is not None and now_ns - self.first_ns >= self.policy.deadline_ns
+
+    def next_proposal(self) -> Proposal | None:
+        """Return the next proposal to submit, even if it is not due yet."""
+        waiting = [proposal for proposal in self.proposals.values() if not proposal.epoch]
+        return min(waiting, key=lambda proposal: proposal.due_ns, default=None)
+
+    def wants_epoch(self, now_ns: int, outcome: EpochOutcome, has_quorum: bool) -> bool:
+        """
+        Return whether this robot has input that is not in an epoch yet.
+
+        :param has_quorum: whether enough robots are reachable to finish an epoch; evidence is held
+            back until then.
+        """
+        proposal = self.next_proposal()
+        if proposal is not None and proposal.due_ns <= now_ns:
+            return True
+        newest = max((mine.number for mine in self.mine.values()), default=0)
+        if any(read.after >= newest for read in self.reads):
+            return True
+        evidence = self.fresh(now_ns, outcome)
+        if evidence is None or self.belief is None or self.first_ns is None or not has_quorum:
+            return False
+        if any(mine.evidence for mine in self.mine.values()) or self.confirms(outcome):
+            return False
+        new = evidence.number > self.belief.tried or self.late(now_ns) or self._met(now_ns)
+        return bool(new) and now_ns >= self.belief.retry_ns
+
+    def _met(self, now_ns: int) -> str:
+        """Return the label for which the swarm's evidence met the policy, or ''."""
+        belief = self.belief
+        return belief.met if belief is not None and now_ns < belief.met_until_ns else ''
+
+    def confirms(self, outcome: EpochOutcome) -> bool:
+        """Return whether the evidence only confirms the current, already firm decision."""
+        if self.belief is None or outcome.decided_status is not Status.DECIDED:
+            return False
+        return self.policy.labels[self.belief.evidence.best] == outcome.choice
+
+    def ballot(self, now_ns: int, outcome: EpochOutcome) -> tuple[Ballot, OwnBallot]:
+        """Build this robot's next ballot, possibly empty, and its tracking record."""
+        evidence = self.fresh(now_ns, outcome)
+        # A proposal awaiting a retry is piggybacked on any ballot.
+        proposal = self.next_proposal()
+        late = self.late(now_ns)
+        said = Ballot() if proposal is None else proposal.ballot
+        if evidence is not None:
+            met = self._met(now_ns)
+            if met and proposal is None:
+                said = Ballot(choice=met, expected_revision=outcome.revision)
+            said = replace(
+                said,
+                labels_hash=evidence.labels_hash,
+                log_likelihood=evidence.log_likelihood,
+                late=late,
+            )
+        self.ballots += 1
+        mine = OwnBallot(
+            self.ballots, said.request_id, 0 if evidence is None else evidence.number, late
+        )
+        return said, mine
+
+    # -- end of a round ----------------------------------------------------------------------------
+
+    def close_round(self) -> None:
+        """Close the round; a new belief opens another."""
+        self.first_ns = None
+        self.said_no_quorum = False
+        self.reason = ''
+
+
+def is_final(policy: Policy, outcome: EpochOutcome) -> bool:
+    """Return whether evidence can no longer change the decision after an epoch."""
+    return outcome.decided_status is Status.DECIDED and not policy.revise

@@ -1,0 +1,483 @@
+"""
+Level AGREED on one robot: turns beliefs and requests into ballots, and epochs into decisions.
+
+A robot with evidence or a proposal immediately submits a ballot to the subject's next epoch. Its
+peers learn of the epoch and submit their beliefs, or an empty ballot after `settle`. Every robot
+evaluates the result identically, using the subject's rule. An undecided epoch is followed by
+another as long as there is new evidence, until the deadline.
+
+**Reads.** A linearizable read completes with the epoch of a ballot that we submitted after the read
+started. No epoch that had already ended anywhere can contain that ballot, so the result is newer
+than every earlier response.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+from functools import partial
+
+from swarm_consensus.decision.policy import Policies, Policy
+from swarm_consensus.decision.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.decision.subjects import EvidenceResult, RoundView
+from swarm_consensus.decision.types import Decision, Level, Status, no_answer
+from swarm_consensus.features.agreed.protocol.agreement import Agreement
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
+from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
+from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
+from swarm_consensus.features.agreed.runtime.judge import BallotJudge
+from swarm_consensus.features.agreed.runtime.outcomes import encode_outcome, within_bounds
+from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
+from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
+from swarm_consensus.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.subject_events import (
+    BeliefSeen,
+    DecisionMade,
+    DecisionReadRequest,
+    ProposeRequest,
+)
+from swarm_consensus.runtime.wire import BALLOTS, OUTCOMES
+from swarm_consensus.transport.errors import MalformedError
+
+_NOTHING = EpochOutcome(epoch=0)
+
+# Size of an epoch's first frames, excluding the value.
+BEGIN_BYTES = 1_000
+# Maximum time that a proposal waits for the byte budget before its epoch starts.
+BEGIN_PATIENCE_NS = SECOND
+
+
+class AgreedSubjects:
+    """
+    All AGREED subjects of one robot.
+
+    :param agreement: the agreement protocol; only this class submits inputs to it.
+    :param session: prefix of generated request ids, unique to this robot and boot.
+    :param deciding: coordinator of the other levels, which tracks the robots that have evidence.
+    :ivar dropped: count of rejected evidence, by reason.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        agreement: Agreement,
+        session: str,
+        deciding: DecisionCoordinator,
+    ) -> None:
+        self._config = config
+        self._policies = Policies(config.policies)
+        self._agreement = agreement
+        self.dropped = deciding.dropped
+        self._sight = deciding.sight
+        self._trail = deciding.trail
+        self._subjects: dict[str, AgreedSubject] = {}
+        self._outcomes: dict[str, EpochOutcome] = {}
+        self._beliefs = Beliefs(config.subjects_open_max)
+        self._requests = AgreedRequests(config.robot, session)
+        # Subjects that have changed since they were last evaluated.
+        self._news: dict[str, None] = {}
+        # Robots in sorted (vector) order, with their weights.
+        weights = config.weights or (1.0,) * len(config.robots)
+        by_robot = dict(zip(config.robots, weights, strict=True))
+        self._robots = agreement.robots
+        self._judge = BallotJudge(
+            self._robots,
+            tuple(by_robot.get(robot, 1.0) for robot in self._robots),
+            agreement.config.thresholds,
+            config.value_bytes_max,
+        )
+        for subject in agreement.settled_subjects:
+            _, outcome = agreement.standing(subject)
+            self._outcomes[subject] = OUTCOMES.decode(outcome)
+
+    # -- current state -----------------------------------------------------------------------------
+
+    def serves(self, subject: str) -> bool:
+        """Return whether a subject is decided at this level."""
+        policy = self._policies.find(subject)
+        return policy is not None and policy.level is Level.AGREED
+
+    def current(self, subject: str) -> Decision | None:
+        """Return the current decision."""
+        return in_force(subject, self._outcomes.get(subject, _NOTHING))
+
+    def in_force(self) -> list[Decision]:
+        """Return all current decisions, sorted by subject."""
+        found = (self.current(subject) for subject in sorted(self._outcomes))
+        return [decision for decision in found if decision is not None]
+
+    @property
+    def open(self) -> Collection[str]:
+        """Return the subjects with pending work on this robot."""
+        return self._subjects.keys()
+
+    def take_news(self) -> Collection[str]:
+        """Return the subjects that have changed since the last call."""
+        news, self._news = self._news, {}
+        return news
+
+    def has_quorum(self, alive: Collection[str]) -> bool:
+        """Return whether enough robots are reachable to finish an epoch."""
+        return self._agreement.heard_of(alive) >= self._agreement.config.thresholds.heard
+
+    def no_quorum(self, alive: Collection[str]) -> str:
+        """Return a message that explains why an epoch cannot finish."""
+        thresholds = self._agreement.config.thresholds
+        return (
+            f'{self._agreement.heard_of(alive)} of {thresholds.robots} robots are heard, '
+            f'{thresholds.heard} must be for `agreed` with {thresholds.faults} that may be '
+            f'{"lying" if thresholds.lies else "down"}'
+        )
+
+    def view(self, subject: str, now_ns: int) -> RoundView:
+        """Summarize the inputs received so far, for display only."""
+        policy = self._policies.find(subject)
+        agreed = self._subjects.get(subject)
+        ballots = {
+            robot: ballot
+            for robot, value in self._agreement.inputs(subject).items()
+            if (ballot := self._judge.ballot(value)) is not None and ballot.spoke
+        }
+        if agreed is not None and self._config.robot not in ballots:
+            evidence = agreed.fresh(now_ns, self._outcomes.get(subject, _NOTHING))
+            if evidence is not None:
+                ballots[self._config.robot] = Ballot(
+                    labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
+                )
+        if policy is None or not ballots:
+            return RoundView((), '', 0.0)
+        outcome = self._judge.leading(policy, ballots)
+        return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def belief(self, belief: BeliefSeen, now_ns: int) -> bool:
+        """Process a belief of this robot and return whether it was accepted."""
+        policy = self._policies.find(belief.subject)
+        reason = self._belief_objection(belief, policy)
+        if reason or policy is None:
+            self.dropped[reason] += 1
+            return False
+        born_ns = now_ns - max(belief.age_ns, 0)
+        if policy.evidence_age_max_ns and now_ns - born_ns > policy.evidence_age_max_ns:
+            self.dropped['STALE'] += 1
+            return False
+        held = self._beliefs.take(belief, policy, born_ns)
+        agreed = self._subject(belief.subject, policy)
+        agreed.belief = held
+        if agreed.first_ns is None and not agreed.confirms(
+            self._outcomes.get(belief.subject, _NOTHING)
+        ):
+            agreed.first_ns = born_ns
+        return True
+
+    def _belief_objection(self, belief: BeliefSeen, policy: Policy | None) -> str:
+        if policy is None:
+            return 'NO_POLICY'
+        if problem := belief_problem(belief, policy):
+            return problem
+        if is_final(policy, self._outcomes.get(belief.subject, _NOTHING)):
+            return 'DECIDED'
+        if belief.subject not in self._subjects and self._full:
+            return 'FULL'
+        return ''
+
+    @property
+    def _full(self) -> bool:
+        return len(self._subjects) >= self._config.subjects_open_max
+
+    def propose(self, request: ProposeRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Accept a validated proposal, or respond to it immediately."""
+        self._requests.propose(request, partial(self._room, request.subject), now_ns, outputs)
+
+    def read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
+        """Accept a validated linearizable read of a subject."""
+        self._requests.read(request, partial(self._room, request.subject), now_ns, outputs)
+
+    def _room(self, subject: str) -> AgreedSubject | None:
+        """Open and return a subject, or return None if too many are open."""
+        if subject not in self._subjects and self._full:
+            return None
+        policy = self._policies.find(subject)
+        assert policy is not None
+        return self._subject(subject, policy)
+
+    def opened(self, subject: str, epoch: int, now_ns: int) -> None:
+        """Record that a running epoch lacks our input."""
+        policy = self._policies.find(subject)
+        if policy is not None:
+            # Ignore the subject limit, because the peers are waiting for us.
+            self._subject(subject, policy).opened[epoch] = now_ns
+
+    def _subject(self, subject: str, policy: Policy) -> AgreedSubject:
+        self._news[subject] = None
+        agreed = self._subjects.get(subject)
+        if agreed is None:
+            agreed = self._subjects[subject] = AgreedSubject(policy, self._beliefs.get(subject))
+        return agreed
+
+    # -- ballots -----------------------------------------------------------------------------------
+
+    def judge(
+        self,
+        subjects: Collection[str],
+        now_ns: int,
+        alive: Collection[str],
+        outputs: list[Output],
+        room: int | None = None,
+    ) -> None:
+        """
+        Submit pending ballots and report rounds that have missed their deadline.
+
+        Evidence does not start an epoch while there is no quorum, so that it is not stale when the
+        peers return.
+
+        :param room: bytes that the byte budget allows to send immediately; None without a budget.
+            An input that does not fit starts no epoch, since the peers would finish that epoch and
+            the following ones without it.
+        """
+        has_quorum = self.has_quorum(alive)
+        for subject in tuple(subjects):
+            agreed = self._subjects.get(subject)
+            if agreed is None:
+                continue
+            outcome = self._outcomes.get(subject, _NOTHING)
+            self._join(subject, agreed, outcome, now_ns)
+            while agreed.wants_epoch(now_ns, outcome, has_quorum):
+                if room is not None and not _may_begin(agreed, room, now_ns):
+                    break
+                epoch = self._agreement.free_epoch(subject)
+                if epoch is None:
+                    break
+                self._put(subject, agreed, epoch, outcome, now_ns)
+            self._deadline(subject, agreed, outcome, now_ns, alive, outputs)
+            if agreed.idle:
+                del self._subjects[subject]
+
+    def _join(
+        self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome, now_ns: int
+    ) -> None:
+        """Submit our input to the epochs that peers have started."""
+        for epoch, at_ns in tuple(agreed.opened.items()):
+            if not self._agreement.lacks_input(subject, epoch):
+                del agreed.opened[epoch]
+            elif (
+                now_ns - at_ns >= self._settle_ns(agreed.policy)
+                or agreed.next_proposal() is not None
+                or agreed.fresh(now_ns, outcome) is not None
+            ):
+                self._put(subject, agreed, epoch, outcome, now_ns)
+
+    def _settle_ns(self, policy: Policy) -> int:
+        """Return how long to wait for local input after a peer has started an epoch."""
+        thresholds = self._agreement.config.thresholds
+        if policy.labels or policy.fusion in MIDDLES or is_entry_point(policy.fusion):
+            return policy.settle_ns
+        # A single proposal is enough to decide, so do not wait.
+        return 0 if (policy.support or thresholds.honest) == 1 else policy.settle_ns
+
+    def _put(
+        self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
+    ) -> None:
+        ballot, mine = agreed.ballot(now_ns, outcome)
+        self._agreement.propose(subject, epoch, BALLOTS.encode(ballot))
+        agreed.opened.pop(epoch, None)
+        agreed.mine[epoch] = mine
+        agreed.put_ns = now_ns
+        if mine.request_id:
+            agreed.proposals[mine.request_id].epoch = epoch
+
+    def _deadline(
+        self,
+        subject: str,
+        agreed: AgreedSubject,
+        outcome: EpochOutcome,
+        now_ns: int,
+        alive: Collection[str],
+        outputs: list[Output],
+    ) -> None:
+        if agreed.first_ns is None:
+            return
+        evidence = agreed.fresh(now_ns, outcome)
+        lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
+        if any(mine.evidence for mine in agreed.mine.values()) or (lacking and evidence):
+            waited_ns = now_ns - agreed.first_ns - agreed.policy.settle_ns
+            if lacking and waited_ns >= self._config.proposal_timeout_ns:
+                self._say_no_quorum(subject, agreed, lacking, outputs)
+            return
+        if not agreed.late(now_ns):
+            return
+        since_ns = now_ns - agreed.first_ns - agreed.policy.deadline_ns
+        if evidence is None or since_ns >= self._patience_ns(agreed):
+            # The final ballots at the deadline were undecided, or the evidence is stale.
+            if lacking:
+                self._say_no_quorum(subject, agreed, lacking, outputs)
+            elif not outcome.revision and not agreed.said_no_quorum:
+                reason = agreed.reason or 'the deadline passed before enough robots had spoken'
+                told = no_answer(subject, Level.AGREED, Status.UNDECIDED, reason)
+                outputs.append(DecisionMade(told))
+            agreed.close_round()
+
+    def _say_no_quorum(
+        self, subject: str, agreed: AgreedSubject, reason: str, outputs: list[Output]
+    ) -> None:
+        """Report NO_QUORUM for the round's evidence, once per round."""
+        if not agreed.said_no_quorum:
+            agreed.said_no_quorum = True
+            told = no_answer(subject, Level.AGREED, Status.NO_QUORUM, reason)
+            outputs.append(DecisionMade(told))
+
+    def _patience_ns(self, agreed: AgreedSubject) -> int:
+        """Return the grace period after our deadline for the peers to reach theirs."""
+        return agreed.policy.settle_ns + 2 * self._config.belief_resend_ns
+
+    # -- outcomes ----------------------------------------------------------------------------------
+
+    def decided(self, ended: Decided, now_ns: int, outputs: list[Output]) -> None:
+        """Evaluate the ballots of an epoch and settle it."""
+        policy = self._policies.find(ended.subject)
+        assert policy is not None
+        ballots = {
+            robot: None if value is None else self._judge.ballot(value)
+            for robot, value in zip(self._robots, ended.vector, strict=True)
+        }
+        before = self._outcomes.get(ended.subject, _NOTHING)
+        outcome = self._judge.judged(policy, ballots, before, ended.epoch)
+        outcome = within_bounds(outcome, before, self._config.value_bytes_max)
+        data = encode_outcome(outcome, self._agreement.config.outcome_bytes_max)
+        self._agreement.settle(ended.subject, ended.epoch, data)
+        included = ended.vector[self._robots.index(self._config.robot)] is not None
+        self._apply(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
+        self._note_evidence(ended.subject, policy, ballots, now_ns)
+        if self._trail.enabled and outcome.decided_epoch > before.decided_epoch:
+            decision = in_force(ended.subject, outcome)
+            if decision and (votes := self._judge.votes(policy, ballots)):
+                self._trail.decided(decision, policy.labels, votes, exact=True)
+        belief = self._beliefs.get(ended.subject)
+        if belief is not None:
+            belief.met = self._judge.met(policy, ballots, before, outcome)
+            belief.met_until_ns = now_ns + 2 * self._config.belief_resend_ns
+
+    def _note_evidence(
+        self, subject: str, policy: Policy, ballots: dict[str, Ballot | None], now_ns: int
+    ) -> None:
+        """Record which robots had evidence in an epoch, and whether their labels matched."""
+        hashes = {
+            robot: ballot.labels_hash
+            for robot, ballot in ballots.items()
+            if ballot is not None and ballot.log_likelihood
+        }
+        for robot, labels_hash in hashes.items():
+            if robot != self._config.robot:
+                fits = labels_hash == policy.labels_hash
+                offer = EvidenceResult.ACCEPTED if fits else EvidenceResult.WRONG_LABELS
+                self._sight.other(robot, subject, offer, now_ns)
+        agreed = self._subjects.get(subject)
+        if agreed is not None and agreed.reason:
+            agreed.reason += self._sight.missing(subject, hashes)
+
+    def caught_up(self, news: CaughtUp, now_ns: int, outputs: list[Output]) -> None:
+        """Adopt an outcome that the peers have settled."""
+        try:
+            outcome = OUTCOMES.decode(news.outcome)
+        except MalformedError as error:
+            # More than f robots reported this outcome, which exceeds the fault tolerance.
+            raise AssertionError(f'{news.subject}/{news.epoch}: {error}') from error
+        agreed = self._subjects.get(news.subject)
+        if agreed is not None:
+            self._missed(news.subject, agreed, outcome, now_ns, outputs)
+        self._apply(news.subject, outcome, False, now_ns, outputs)
+
+    def _missed(
+        self,
+        subject: str,
+        agreed: AgreedSubject,
+        outcome: EpochOutcome,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Finish our ballots in epochs that ended without this robot."""
+        for old in [each for each in agreed.mine if each < outcome.epoch]:
+            request_id = agreed.mine.pop(old).request_id
+            if request_id:
+                self._requests.epoch_missed(subject, agreed, request_id, outcome, now_ns, outputs)
+        for old in [each for each in agreed.opened if each <= outcome.epoch]:
+            del agreed.opened[old]
+
+    def _apply(
+        self,
+        subject: str,
+        outcome: EpochOutcome,
+        included: bool,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        before = self._outcomes.get(subject, _NOTHING)
+        self._outcomes[subject] = outcome
+        agreed = self._subjects.get(subject)
+        if outcome.decided_epoch > before.decided_epoch:
+            # A new decision, or a firmer version of the same one.
+            decision = in_force(subject, outcome)
+            assert decision is not None
+            outputs.append(DecisionMade(self._with_latency(decision, agreed, now_ns)))
+        if agreed is None:
+            return
+        self._news[subject] = None
+        mine = agreed.mine.pop(outcome.epoch, None)
+        agreed.opened.pop(outcome.epoch, None)
+        if mine is not None:
+            if mine.request_id:
+                retry_ns = now_ns + self._config.belief_resend_ns
+                self._requests.epoch_ended(
+                    subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
+                )
+            if included:
+                found = in_force(subject, outcome)
+                self._requests.confirm_reads(agreed, mine.number, found, outputs)
+        self._round_ended(agreed, outcome, mine is not None and included, now_ns)
+        if agreed.idle:
+            del self._subjects[subject]
+
+    def _with_latency(
+        self, decision: Decision, agreed: AgreedSubject | None, now_ns: int
+    ) -> Decision:
+        if agreed is None:
+            return decision
+        begun = [asked_ns for each in agreed.proposals.values() for _, asked_ns in each.waiting]
+        begun += list(agreed.opened.values())
+        if agreed.first_ns is not None:
+            begun.append(agreed.first_ns)
+        latency_ns = now_ns - min(begun) if begun else 0
+        return replace(decision, latency_s=max(0, latency_ns) * 1e-9)
+
+    def _round_ended(
+        self, agreed: AgreedSubject, outcome: EpochOutcome, counted: bool, now_ns: int
+    ) -> None:
+        belief = agreed.belief
+        if counted and belief is not None:
+            # Do not resubmit counted evidence immediately, even if it was outvoted.
+            belief.tried = belief.evidence.number
+            belief.retry_ns = now_ns + self._config.belief_resend_ns
+        if outcome.status.answered:
+            agreed.close_round()
+        else:
+            agreed.reason = outcome.reason
+
+    def expire(self, now_ns: int, alive: Collection[str], outputs: list[Output]) -> None:
+        """Expire the requests whose deadline has passed; their epochs continue."""
+        if not self._subjects:
+            return
+        lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
+        for agreed in self._subjects.values():
+            self._requests.expire(agreed, now_ns, lacking, outputs)
+
+
+def _may_begin(agreed: AgreedSubject, room: int, now_ns: int) -> bool:
+    """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
+    proposal = agreed.next_proposal()
+    if proposal is None:
+        return room >= BEGIN_BYTES
+    enough = room >= BEGIN_BYTES + len(proposal.ballot.value)
+    return enough or now_ns - max(proposal.due_ns, agreed.put_ns) >= BEGIN_PATIENCE_NS

@@ -1,0 +1,140 @@
+"""
+The agreement keeps its promises against an adversary that schedules, delays, reboots and lies.
+
+Everything comes from the seed; a failure prints the command that replays it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from functools import lru_cache
+import os
+from pathlib import Path
+import subprocess
+import sys
+
+import pytest
+from swarm_testing.patience import WAIT_S
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.agreed.protocol import quorum
+from swarm_consensus.features.agreed.protocol.errors import AgreementConfigError
+from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
+from swarm_consensus.simulation.adversary.arena import (
+    SCRIPTS,
+    AdversaryReport,
+    AdversaryRun,
+    run_seed,
+)
+from swarm_consensus.simulation.adversary.liars import LIARS
+from swarm_consensus.simulation.adversary.plan import draw
+from swarm_consensus.simulation.adversary.radio import RADIO
+from swarm_consensus.simulation.adversary.report import failure_text
+from swarm_consensus.simulation.adversary.styles import STYLES
+from swarm_consensus.simulation.adversary.trace import AgreementTrace
+from swarm_consensus.simulation.facts import InvariantBroken
+
+# Of which every size, strategy and style is drawn.
+SEEDS = 400
+EQUAL = (3, 11, 12, 19, 26)
+
+
+@lru_cache(1000)
+def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
+    """Run a seed, once in a process that looks at it several times."""
+    report, error, _ = run_seed(seed)
+    return report, error
+
+
+@seeds(150)
+def test_no_adversary_breaks_a_promise(seed: int) -> None:
+    _, error = fought(seed)
+    if error is not None:
+        pytest.fail(failure_text(seed, error), pytrace=False)
+
+
+def test_the_seeds_hold_every_size_strategy_and_style() -> None:
+    """Within the seeds of this file, or a strategy would hold for want of a run."""
+    plans = [draw(seed) for seed in range(1, SEEDS + 1)]
+    sizes = Counter((plan.lies, plan.robots) for plan in plans)
+    assert set(sizes) == {
+        *((True, robots) for robots in (4, 7, 10, 13)),
+        *((False, robots) for robots in (3, 5, 7)),
+    }
+    for plan in plans:
+        assert plan.faults == (plan.robots - 1) // (3 if plan.lies else 2)
+        assert len(plan.liars) + len(plan.crashes) <= plan.faults
+    assert {plan.style for plan in plans} == {*STYLES, *SCRIPTS, RADIO}
+    lied = Counter(
+        (name, plan.common)
+        for plan in plans
+        if plan.style not in SCRIPTS
+        for name in plan.liars.values()
+    )
+    for name in LIARS:
+        assert lied[name, True] and lied[name, False], (name, lied)
+
+
+def test_adversaries_are_adversaries() -> None:
+    """What the seeds draw does happen, or the promises would hold for want of trouble."""
+    reports: list[AdversaryReport] = []
+    for seed in range(1, 121):
+        report, error = fought(seed)
+        assert report is not None, error
+        reports.append(report)
+    assert sum(report.reboots for report in reports) > 100
+    assert sum(report.crashed for report in reports) > 10
+    assert sum(report.dropped for report in reports) > 500
+    assert sum(report.accused for report in reports) > 1_000
+    # The scripts take the robots past the rounds whose coin is known beforehand.
+    for style in SCRIPTS:
+        followed = [report.followed for report in reports if report.plan.style == style]
+        assert sum(followed) > 3 * len(followed), (style, followed)
+
+
+@pytest.mark.parametrize('faults', [1, 2, 3, 4])
+def test_three_robots_for_each_liar_are_refused(faults: int) -> None:
+    """With n = 3f the promises cannot be kept, and neither with n = 2f where robots crash."""
+    with pytest.raises(AgreementConfigError, match=f'it takes {3 * faults + 1} robots'):
+        QuorumSizes(3 * faults, faults, lies=True)
+    with pytest.raises(AgreementConfigError, match=f'it takes {2 * faults + 1} robots'):
+        QuorumSizes(2 * faults, faults, lies=False)
+
+
+def test_what_is_refused_would_break(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let in all the same, three robots with a silent liar among them wait for ever."""
+    monkeypatch.setattr(quorum, 'faults_most', lambda robots, lies: robots)
+    plan = next(
+        plan
+        for plan in map(draw, range(1, SEEDS))
+        if plan.lies and plan.robots == 4 and plan.style == 'random'
+    )
+    plan = replace(plan, robots=3, liars={1: 'silent'}, restarts=0)
+    with pytest.raises(InvariantBroken, match='totality: robots .0, 2. wait in epoch 1'):
+        AdversaryRun(1, plan, AgreementTrace()).run()
+
+
+def test_two_runs_of_a_seed_are_equal_to_the_last_byte() -> None:
+    """In one process, and in others that hash strings differently."""
+    program = (
+        'from swarm_consensus.simulation.adversary.arena import run_seed\n'
+        f'for seed in {EQUAL}:\n'
+        '    print(run_seed(seed)[0].digest)\n'
+    )
+    root = Path(__file__).resolve().parents[4]
+    found = {
+        subprocess.run(  # noqa: S603
+            [sys.executable, '-c', program],
+            env={**os.environ, 'PYTHONHASHSEED': hash_seed, 'PYTHONPATH': str(root)},
+            capture_output=True,
+            text=True,
+            check=True,
+            timeout=WAIT_S,
+        ).stdout
+        for hash_seed in ('0', '4242')
+    }
+    here = [fought(seed)[0] for seed in EQUAL]
+    found.add(''.join(f'{report.digest}\n' for report in here if report is not None))
+    assert len(found) == 1, found
+    assert len(set(found.pop().split())) == len(EQUAL), 'every seed is another run'
