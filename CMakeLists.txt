@@ -138,7 +138,7 @@ install_executable(sim_node ${PROJECT_NAME}.sim.sim_node)
 install_executable(gazebo_node ${PROJECT_NAME}.sim.gazebo.gazebo_node)
 install_executable(view_node ${PROJECT_NAME}.live.view_node)
 install_executable(agent_node ${PROJECT_NAME}.agents.agent_node)
-install_executable(nav_worker ${PROJECT_NAME}.workers.nav_worker)
+install_executable(nav_worker ${PROJECT_NAME}.features.tasks.worker.nav_worker)
 install_executable(velocity_gate ${PROJECT_NAME}.features.stop.node.velocity_gate)
 install_executable(swarm ${PROJECT_NAME}.cli.main)
 file(GLOB examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}

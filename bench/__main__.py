@@ -49,8 +49,8 @@ MODULES = {
     'models': 'bench.models',
     'membership': 'bench.membership',
     'missions': 'bench.missions',
-    'allocation': 'bench.allocation',
-    'allocation_scenario': 'bench.allocation_scenario',
+    'allocation': 'bench.features.tasks.allocation',
+    'allocation_scenario': 'bench.features.tasks.allocation_scenario',
     'search': 'bench.search',
 }
 OUTPUT = Path('build/bench.json')

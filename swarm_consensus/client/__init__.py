@@ -36,8 +36,6 @@ from swarm_consensus.client.mission_values import (
 from swarm_consensus.client.models import Contribution, Merged, ModelParameters
 from swarm_consensus.client.objects import MapObject, ObjectChange, ObjectChangeKind, ObjectList
 from swarm_consensus.client.swarm_client import SwarmClient
-from swarm_consensus.client.task_worker import AssignedTask, TaskEnd
-from swarm_consensus.client.tasks import TaskList, TaskOutcome, TaskState
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
 from swarm_consensus.features.keyvalue.client.values import (
@@ -58,11 +56,13 @@ from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.messages import RobotMotion
 from swarm_consensus.features.stop.protocol.messages import Motion
+from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome, TaskState
+from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
+from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.protocols.tasks.operations import ReportKind, TaskResultStatus
-from swarm_consensus.protocols.tasks.record import TaskStatus
 from swarm_consensus.runtime.events import RobotStatus
 
 __all__ = [

@@ -14,11 +14,11 @@ from swarm_consensus.client.connection import RobotConnection
 from swarm_consensus.client.event_log import AsyncioEventLog, EventLog
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.objects import AsyncioObjects, Objects
-from swarm_consensus.client.tasks import AsyncioTasks, Tasks
 from swarm_consensus.client.twins import Twin
 from swarm_consensus.features.recall.client import AsyncioMemories, Memories
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState, SharedState
 from swarm_consensus.features.stop.client import AsyncioFleet, Fleet
+from swarm_consensus.features.tasks.client.methods import AsyncioTasks, Tasks
 
 MethodsT = TypeVar('MethodsT')
 TwinT = TypeVar('TwinT')

@@ -22,12 +22,12 @@ from swarm_consensus.client.missions import MissionMethods
 from swarm_consensus.client.models import ModelMethods
 from swarm_consensus.client.objects import Objects
 from swarm_consensus.client.shared_log import SharedLog
-from swarm_consensus.client.tasks import Tasks
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.stop.client import Fleet
+from swarm_consensus.features.tasks.client.methods import Tasks
 
 HEAD = (
     '[python.md](python.md) shows how to use the client. The methods are written here as in an '

@@ -6,11 +6,11 @@ from swarm_consensus.composition.membership_parameters import MEMBERSHIP_PARAMET
 from swarm_consensus.composition.mission_parameters import MISSION_PARAMETERS
 from swarm_consensus.composition.model_parameters import MODEL_PARAMETERS
 from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.task_parameters import TASK_PARAMETERS
 from swarm_consensus.composition.track_parameters import TRACK_PARAMETERS
 from swarm_consensus.features.agreed.settings import AGREED_PARAMETERS
 from swarm_consensus.features.recall.settings import MEMORY_PARAMETERS
 from swarm_consensus.features.shared_state.settings import SHARED_PARAMETERS
+from swarm_consensus.features.tasks.settings import TASK_PARAMETERS
 
 CONSENSUS_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('swarm', '', 'Name of the swarm. Frames of other swarms are dropped.', required=True),

@@ -19,6 +19,6 @@ MODULES = {
     SIM_NODE: 'swarm_consensus.sim.sim_node',
     GAZEBO_NODE: 'swarm_consensus.sim.gazebo.gazebo_node',
     GAZEBO_BRIDGE: 'swarm_consensus.sim.gazebo.gazebo_bridge',
-    NAV_WORKER: 'swarm_consensus.workers.nav_worker',
+    NAV_WORKER: 'swarm_consensus.features.tasks.worker.nav_worker',
     VELOCITY_GATE: 'swarm_consensus.features.stop.node.velocity_gate',
 }

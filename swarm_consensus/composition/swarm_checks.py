@@ -28,11 +28,11 @@ from swarm_consensus.composition.schema import CONSENSUS, INFERENCE, JUDGE, SUBJ
 from swarm_consensus.composition.subject_parameters import serving
 from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
-from swarm_consensus.composition.worker_checks import WORKER_CHECKS
 from swarm_consensus.decision.policy import quorum_of
 from swarm_consensus.features.agreed.checks import AGREED_CHECKS
 from swarm_consensus.features.recall.checks import MEMORY_CHECKS
 from swarm_consensus.features.stop.checks import GATE_CHECKS
+from swarm_consensus.features.tasks.worker.checks import WORKER_CHECKS
 from swarm_consensus.inference.labels import distinct
 
 # Same limit as in the nodes. ImageNet labels with their synonyms have up to 185 characters.

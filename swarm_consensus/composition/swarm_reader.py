@@ -39,9 +39,9 @@ from swarm_consensus.composition.schema import (
 )
 from swarm_consensus.composition.section_reader import SectionReader
 from swarm_consensus.composition.topics import NAMES
-from swarm_consensus.composition.worker_parameters import WORKER_TYPE
 from swarm_consensus.composition.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.decision.policy import labels_max
+from swarm_consensus.features.tasks.worker.settings import WORKER_TYPE
 
 # The nodes that provide evidence, by the section that configures them.
 _NODES = {INFERENCE.where: INFERENCE_NODE, JUDGE.where: AGENT_NODE}

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from random import Random
 from typing import Any, NoReturn
 
+from swarm_consensus.features.tasks.protocol.allocation.values import Task as Search
 from swarm_consensus.missions.errors import Cancelled, Continued, HistoryFullError, TimedOutError
 from swarm_consensus.missions.handles import ANY_STEP, ActivityHandle, ChildHandle, TimerHandle
 from swarm_consensus.missions.loop import Future, MissionTask
@@ -22,7 +23,6 @@ from swarm_consensus.missions.places import caller
 from swarm_consensus.missions.robots import RobotBlock, RobotHandle, place
 from swarm_consensus.missions.run import MissionExecution
 from swarm_consensus.missions.step_checks import check_step, checked_name, milliseconds
-from swarm_consensus.protocols.allocation.values import Task as Search
 from swarm_consensus.protocols.missions.activity_policy import (
     ANY_ROBOT,
     OFF_DUTY,

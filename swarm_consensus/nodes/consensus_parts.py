@@ -8,6 +8,7 @@ from swarm_consensus.features.keyvalue.node.services import KeyValueServices
 from swarm_consensus.features.recall.node.services import memory_services
 from swarm_consensus.features.shared_state.node.services import SharedServices
 from swarm_consensus.features.stop.node.services import StopServices
+from swarm_consensus.features.tasks.node.services import TaskServices
 from swarm_consensus.nodes.belief_topics import BeliefTopics
 from swarm_consensus.nodes.membership_services import MembershipServices
 from swarm_consensus.nodes.mission_services import MissionServices
@@ -16,7 +17,6 @@ from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.status_topics import StatusTopics
 from swarm_consensus.nodes.stream_services import StreamServices
 from swarm_consensus.nodes.subject_services import SubjectServices
-from swarm_consensus.nodes.task_services import TaskServices
 
 
 def track_topics(context: PartContext) -> NodePart | None:

@@ -24,9 +24,9 @@ from swarm_consensus.decision.rule_names import is_entry_point, rule_problem
 from swarm_consensus.decision.tolerance import Tolerance, tolerance
 from swarm_consensus.decision.types import Gossip, Level
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS, memory_parameter_name
+from swarm_consensus.features.tasks.node.config import task_settings_from
 from swarm_consensus.nodes.model_worker import SharedModel
 from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
-from swarm_consensus.nodes.task_settings import task_settings_from
 from swarm_consensus.protocols.model_exchange.blobs import CHUNK_BYTES
 from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.model_exchange.merge import Rule, RuleKind

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.features.tasks.object_messages import ObjectPlace, ObjectPlacesUpdate
 from swarm_consensus.nodes.object_messages import object_name
 from swarm_consensus.perception.object_map.identities import Identity
 from swarm_consensus.perception.object_map.matching import LikelyObjects
-from swarm_consensus.runtime.task_object_events import ObjectPlace, ObjectPlacesUpdate
 
 PERIOD_S, MOVED_M = 0.5, 0.1
 

@@ -8,8 +8,8 @@ from swarm_consensus.decision.policy import Policy, labels_max
 from swarm_consensus.decision.subjects import WEIGHT_MAX
 from swarm_consensus.decision.tolerance import tolerance_problem, too_many
 from swarm_consensus.decision.types import Level
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.task_settings import TaskSettings
 from swarm_consensus.transport.budget import RATE_MIN, least_burst, wire_bytes
 from swarm_consensus.transport.signing import SIGNATURE_BYTES
 

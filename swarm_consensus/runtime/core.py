@@ -10,6 +10,7 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import AnyCommand
 from swarm_consensus.features.stop.runtime.interlock import StepInterlock
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.carried_items import CarriedItems
@@ -21,7 +22,6 @@ from swarm_consensus.runtime.peer_tracker import PeerTracker
 from swarm_consensus.runtime.proposals import Proposals
 from swarm_consensus.runtime.request_ids import RequestIds
 from swarm_consensus.runtime.requests import Requests
-from swarm_consensus.runtime.robot_searches import RobotSearches
 from swarm_consensus.runtime.sender import Sender
 from swarm_consensus.storage.chunks import Chunks
 from swarm_consensus.storage.port import Storage

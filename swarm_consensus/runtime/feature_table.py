@@ -9,6 +9,8 @@ from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.recall.runtime import RecallFeature
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
+from swarm_consensus.features.tasks.runtime.feature import TaskFeature
+from swarm_consensus.features.tasks.runtime.objects import TaskObjectFeature
 from swarm_consensus.runtime.audit_feature import AuditFeature
 from swarm_consensus.runtime.events import FrameArrived, FramesOutOfReach, FrameUnreadable, Tuned
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
@@ -19,8 +21,6 @@ from swarm_consensus.runtime.model_feature import ModelFeature
 from swarm_consensus.runtime.object_feature import ObjectFeature
 from swarm_consensus.runtime.stream_feature import StreamFeature
 from swarm_consensus.runtime.subject_requests import SubjectRequests
-from swarm_consensus.runtime.task_feature import TaskFeature
-from swarm_consensus.runtime.task_object_feature import TaskObjectFeature
 from swarm_consensus.runtime.voter_changes import VoterChanges
 from swarm_consensus.runtime.wire import command_codec
 

@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
-from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
+from swarm_consensus.features.tasks.protocol.allocation.messages import (
+    MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES,
+)
 from swarm_consensus.protocols.raft.entry import Membership
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES, VoteRequest
 from swarm_consensus.protocols.raft.raft import Raft

@@ -16,7 +16,8 @@ import hashlib
 import json
 
 from swarm_consensus.decision.replicated import Outcome
-from swarm_consensus.protocols.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.protocols.missions.activity_policy import OFF_DUTY, ROBOT_ACTIVITY
 from swarm_consensus.protocols.missions.events import ActivityStarted
 from swarm_consensus.protocols.missions.operations import (
@@ -30,7 +31,6 @@ from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.mission_lease import MissionLease
 from swarm_consensus.runtime.mission_requests import MISSIONS
 from swarm_consensus.runtime.proposals import Proposals
-from swarm_consensus.runtime.robot_searches import RobotSearches
 
 RETRY_NS = SECOND // 5
 

@@ -14,8 +14,6 @@ from collections.abc import Sequence
 from typing import Any
 
 from swarm_consensus.decision.replicated_type import OperationCommand, ReplicatedType
-from swarm_consensus.decision.task_data import TASK_DATA_FORMAT
-from swarm_consensus.decision.task_objects import TASK_OBJECTS_FORMAT
 from swarm_consensus.decision.types import (
     AnyCommand,
     Command,
@@ -44,7 +42,11 @@ from swarm_consensus.features.shared_state.protocol.messages import (
     StateDigest,
 )
 from swarm_consensus.features.stop.protocol.messages import HoldNews, StopNews
-from swarm_consensus.protocols.allocation.messages import MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES
+from swarm_consensus.features.tasks.protocol.allocation.messages import (
+    MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES,
+)
+from swarm_consensus.features.tasks.protocol.data import TASK_DATA_FORMAT
+from swarm_consensus.features.tasks.protocol.objects import TASK_OBJECTS_FORMAT
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim

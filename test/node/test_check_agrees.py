@@ -29,11 +29,11 @@ from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.composition.topic_names import resolve_topic, validate_topic
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
+from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.nodes.consensus_node import ConsensusNode
 from swarm_consensus.nodes.executor import begin
 from swarm_consensus.nodes.inference_node import InferenceNode
 from swarm_consensus.nodes.managed import SUCCESS
-from swarm_consensus.workers.nav_worker import NavWorker
 
 NODES = {
     'consensus_node': ConsensusNode,

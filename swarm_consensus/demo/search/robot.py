@@ -17,22 +17,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.demo.search.eyes import Eyes
-from swarm_consensus.nodes.object_labels import ObjectLabels
-from swarm_consensus.nodes.object_messages import object_name
-from swarm_consensus.nodes.object_places import ObjectPlaces
-from swarm_consensus.perception.detections import Detections
-from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import MapPage
-from swarm_consensus.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.tasks.operations import AddTask, AddTaskAtObject, ReportKind
-from swarm_consensus.protocols.tasks.record import TaskRecord
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Input, Output
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
-from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.runtime.task_events import (
+from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
     TaskGo,
@@ -41,7 +26,22 @@ from swarm_consensus.runtime.task_events import (
     TaskStop,
     WorkerUpdate,
 )
-from swarm_consensus.runtime.task_object_events import TaskAtObjectRequest
+from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.nodes.object_labels import ObjectLabels
+from swarm_consensus.nodes.object_messages import object_name
+from swarm_consensus.nodes.object_places import ObjectPlaces
+from swarm_consensus.perception.detections import Detections
+from swarm_consensus.perception.object_map.identities import Identity
+from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
+from swarm_consensus.perception.object_map.pages import MapPage
+from swarm_consensus.perception.tracker import Tracker, TrackerSettings
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Input, Output
+from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.sim.pilot import SPEED_MPS, Map, Pilot
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.transport.codec import Codec

@@ -12,18 +12,18 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.protocols.allocation.values import Worker
-from swarm_consensus.protocols.tasks.operations import ReportKind
-from swarm_consensus.protocols.tasks.record import TaskRecord, TaskStatus
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.task_events import (
+from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
     TaskGo,
     TaskStop,
     WorkerUpdate,
 )
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.operations import ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.world import World
 

@@ -11,15 +11,15 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.protocols.allocation.config import Method
-from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.tasks.operations import AddTask, CancelTask
-from swarm_consensus.protocols.tasks.record import TaskStatus
+from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.tasks.protocol.allocation.config import Method
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.task_events import TaskRequest, TaskResponse
-from swarm_consensus.runtime.task_settings import TaskSettings
 from swarm_consensus.simulation.allocation.crew import Crew
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.network import Faults

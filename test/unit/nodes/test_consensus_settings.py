@@ -12,9 +12,9 @@ from swarm_consensus.composition.subject_parameters import SUBJECT_PARAMETERS
 from swarm_consensus.decision.entry_point import load_rule
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.types import Level
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
 from swarm_consensus.nodes.consensus_settings import check_coin, config_from, keys_from, policy_from
 from swarm_consensus.runtime.config import MILLISECOND, RuntimeConfig
-from swarm_consensus.runtime.task_settings import TaskSettings
 from swarm_consensus.transport.dealing import deal
 from swarm_consensus.transport.key_files import KeysError, write_keys
 

@@ -23,14 +23,15 @@ from swarm_consensus.decision.types import Level
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
+from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
-from swarm_consensus.protocols.allocation.values import Task, Worker
 from swarm_consensus.protocols.missions.events import MissionStatus
 from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Restored
-from swarm_consensus.protocols.tasks.operations import AddTask
 from swarm_consensus.recording.journal import (
     JournalDamaged,
     JournalError,
@@ -46,7 +47,6 @@ from swarm_consensus.runtime.events import Input, Notice, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.runtime.task_events import TaskRequest, WorkerUpdate
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.storage.memory import DurabilityPoint

@@ -11,12 +11,12 @@ from swarm_testing.virtual_swarm import Swarm, names, policy
 from swarm_consensus.cli.members import describe
 from swarm_consensus.decision.types import Status
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.tasks.operations import AddTask
+from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
 from swarm_consensus.runtime.membership_events import VoterChangeResponse
-from swarm_consensus.runtime.task_events import TaskGo, TaskRequest, WorkerUpdate
 from swarm_consensus.transport.dealing import deal
 
 GUESTS = ('g1', 'g2', 'g3')

@@ -11,14 +11,7 @@ from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
-from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
-from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.allocation.values import Task, Worker
-from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
-from swarm_consensus.protocols.tasks.operations import AddTask, ReportKind
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
-from swarm_consensus.runtime.task_events import (
+from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskGo,
     TaskRequest,
@@ -26,6 +19,13 @@ from swarm_consensus.runtime.task_events import (
     WorkerPause,
     WorkerUpdate,
 )
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
+from swarm_consensus.missions.payload import unpack
+from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
 
 STEPS = 5
 

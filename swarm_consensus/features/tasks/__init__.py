@@ -1,0 +1,1 @@
+"""Tasks; see README.md."""

@@ -1,0 +1,433 @@
+"""The tasks of the swarm, as `SwarmClient.tasks`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from rcl_interfaces.srv import GetParameters
+
+from swarm_consensus.client.answers import Answer, Outcome
+from swarm_consensus.client.follow import followed
+from swarm_consensus.client.given import carried, octets
+from swarm_consensus.client.loops import Loop
+from swarm_consensus.client.methods import ClientMethods
+from swarm_consensus.client.polling_future import PollingFuture
+from swarm_consensus.client.twins import Twin, awaited, iterated, played
+from swarm_consensus.client.watches import WatchIterator
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.keyvalue.client.values import KeyRange, key_range_from
+from swarm_consensus.features.tasks.client.worker import (
+    AssignedTask,
+    Handler,
+    ReportAnswer,
+    TaskWorker,
+    WorkerCalls,
+)
+from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
+from swarm_consensus.features.tasks.protocol.data import data_key
+from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
+from swarm_consensus.features.tasks.protocol.record import TaskStatus
+from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
+from swarm_consensus.msg import Task as TaskMessage
+from swarm_consensus.msg import TaskOrder, WorkerState
+from swarm_consensus.msg import TaskState as TaskStateMessage
+from swarm_consensus.nodes.message_fields import fit
+from swarm_consensus.nodes.same_fields import from_message
+from swarm_consensus.protocols.values import value
+from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, Range, ReportTask
+
+# Matches the number of orders that consensus_node keeps.
+ORDERS_DEPTH = 20
+REPORT_TIMEOUT_S = 2.0
+
+# x and y, or x, y and z, in m.
+Position = Sequence[float]
+
+
+@value
+class TaskOutcome(Outcome):
+    """
+    The result of a request to add or cancel a task.
+
+    :param status: DECIDED if the request was applied.
+    :param index: log index of the entry that applied it; 0 if there is none.
+    :param result: the log's result, such as EXISTS; None if the log was not reached or did not
+        respond.
+    """
+
+    _asked = 'the tasks'
+
+    status: Status
+    reason: str
+    index: int = 0
+    result: TaskResultStatus | None = None
+
+
+@value
+class TaskState:
+    """The state of a task; the fields are those of msg/TaskState.msg."""
+
+    task: str
+    status: TaskStatus
+    revision: int
+    index: int
+    award: int
+    robots: tuple[str, ...]
+    holders: tuple[str, ...]
+    failures: int
+    reason: str
+    x: float = 0.0
+    y: float = 0.0
+    z: float = 0.0
+
+
+@value
+class TaskList(Answer):
+    """
+    A page of tasks from one robot's local state.
+
+    :param status: DECIDED if the robot has answered.
+    :param index: log index of this state.
+    :param tasks: the tasks, sorted by name.
+    :param more: whether more tasks follow; pass the last name as `after` to read them.
+    """
+
+    _asked = 'the tasks'
+
+    status: Status
+    reason: str
+    index: int = 0
+    tasks: tuple[TaskState, ...] = ()
+    more: bool = False
+
+
+class Tasks(ClientMethods):
+    """
+    `SwarmClient` methods to add, cancel and list tasks (docs/tasks.md).
+
+    An acknowledged task is in the swarm's log, so it ends with a recorded reason even if robots die
+    or are cut off. A robot's orders are published on its `task_order` topic.
+    """
+
+    def add(
+        self,
+        task: str,
+        x: float | None = None,
+        y: float | None = None,
+        z: float = 0.0,
+        *,
+        at: str = '',
+        work: float = 0.0,
+        worth: float = 1.0,
+        payload: float = 0.0,
+        capabilities: Sequence[str] = (),
+        robots: int = 1,
+        opens_in: float = 0.0,
+        closes_in: float = 0.0,
+        deadline_in: float = 0.0,
+        group: str = '',
+        order: int = 0,
+        data: bytes | str = b'',
+        attempts_max: int = 3,
+        timeout: float = 2.0,
+        request_id: str = '',
+    ) -> PollingFuture[TaskOutcome]:
+        """
+        Add a task; the other parameters are the fields of msg/Task.msg.
+
+        :param at: id of a map object, such as `object_17`, instead of x, y and z; the task follows
+            the object.
+        :param data: additional data for the robot, such as an order number; a string is stored as
+            UTF-8.
+        :param attempts_max: number of failures after which the task is FAILED.
+        :param timeout: seconds until the status becomes UNKNOWN.
+        :param request_id: the task is added once per id, however often it is sent; empty generates
+            a new id.
+        :returns: the `TaskOutcome`.
+        :raises ValueError: a name contains a NUL character, a number is out of range for its type,
+            or not exactly one location is given.
+        """
+        if bool(at) == (x is not None or y is not None) or (x is None) != (y is None):
+            raise ValueError('give x and y, or the id of an object')
+        message = TaskMessage(
+            task=carried(task),
+            x=float(x or 0.0),
+            y=float(y or 0.0),
+            z=float(z),
+            work=float(work),
+            worth=float(worth),
+            payload=float(payload),
+            capabilities=[carried(name) for name in capabilities],
+            robots=robots,
+            opens_in=float(opens_in),
+            closes_in=float(closes_in),
+            deadline_in=float(deadline_in),
+            group=carried(group),
+            order=order,
+        )
+        request_id = self._connection.request_id(request_id)
+        if data or at:
+            with_data = AddTaskWithData.Request(
+                task=message,
+                data=octets(data),
+                object=carried(at),
+                attempts_max=attempts_max,
+                request_id=request_id,
+            )
+            return self._ask(AddTaskWithData, 'add_task_with_data', with_data, timeout)
+        request = AddTask.Request(task=message, attempts_max=attempts_max, request_id=request_id)
+        return self._ask(AddTask, 'add_task', request, timeout)
+
+    def data(
+        self, task: str, *, linearizable: bool = True, timeout: float = 2.0
+    ) -> PollingFuture[KeyRange]:
+        """
+        Read the data of a task that has not ended.
+
+        :param linearizable: True includes every task added before the call; False returns this
+            robot's local state.
+        :returns: the `KeyRange`; its `value` is None if the task has no data or has ended.
+        """
+        return self._connection.ask(
+            Range,
+            'range',
+            Range.Request(key=data_key(carried(task)), linearizable=linearizable),
+            convert=key_range_from,
+            otherwise=lambda why: KeyRange(Status.UNKNOWN, why),
+            timeout=timeout,
+        )
+
+    def cancel(
+        self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[TaskOutcome]:
+        """
+        Cancel a task; it ends as soon as the assigned robots have stopped.
+
+        :param why: recorded as the reason.
+        """
+        request = CancelTask.Request(
+            task=carried(task), why=carried(why), request_id=self._connection.request_id(request_id)
+        )
+        return self._ask(CancelTask, 'cancel_task', request, timeout)
+
+    def _ask(
+        self,
+        kind: type,
+        name: str,
+        request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request,
+        timeout: float,
+    ) -> PollingFuture[TaskOutcome]:
+        return self._connection.ask(
+            kind,
+            name,
+            request,
+            convert=_outcome_from,
+            otherwise=lambda why: TaskOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
+            timeout=timeout,
+        )
+
+    def list(
+        self,
+        task: str = '',
+        *,
+        prefix: str = '',
+        after: str = '',
+        ended: bool = False,
+        count_max: int = 1000,
+        timeout: float = 2.0,
+    ) -> PollingFuture[TaskList]:
+        """
+        Read a page of tasks, sorted by name, from the robot's local state.
+
+        :param task: return only this task, even if it has ended; '' returns all that match the
+            other filters.
+        :param prefix: prefix of the task names.
+        :param after: exclusive lower bound, normally the last name of the previous page.
+        :param ended: include tasks that have ended.
+        :param count_max: maximum number of tasks per page, up to 1000.
+        :returns: the `TaskList`.
+        :raises ValueError: a name contains a NUL character, or a number is out of the range of its
+            type.
+        """
+        return self._connection.ask(
+            ListTasks,
+            'list_tasks',
+            ListTasks.Request(
+                task=carried(task),
+                prefix=carried(prefix),
+                after=carried(after),
+                ended=ended,
+                count_max=count_max,
+            ),
+            convert=partial(from_message, TaskList),
+            otherwise=lambda why: TaskList(Status.UNKNOWN, why),
+            timeout=timeout,
+        )
+
+    def changes(self, prefix: str = '', *, past: bool = False) -> WatchIterator[TaskState]:
+        """
+        Iterate over the states of all tasks that have not ended, and then over each change.
+
+        If changes were missed because of a robot restart or a failover, you get the latest state of
+        each task.
+
+        :param prefix: prefix of the task names; '' for all tasks.
+        :param past: also include tasks that have already ended.
+        :raises OverrunError: during iteration, if the program is too slow; list the tasks to catch
+            up.
+        """
+
+        async def read(after: str) -> tuple[Sequence[TaskState], bool] | None:
+            page = await self.list(prefix=prefix, after=after, ended=True)
+            return (page.tasks, page.more) if page.status is Status.DECIDED else None
+
+        return followed(
+            self._connection,
+            TaskStateMessage,
+            'task_events',
+            partial(from_message, TaskState),
+            read,
+            lambda state: state.task.startswith(prefix),
+            name=lambda state: state.task,
+            ended=lambda state: state.status.ended,
+            follows=lambda new, old: (new.index, new.revision) > (old.index, old.revision),
+            past=past,
+        )
+
+    # -- executing tasks ---------------------------------------------------------------------------
+
+    def serve(
+        self,
+        handler: Handler,
+        *,
+        position: Position | Callable[[], Position | None],
+        moved: Callable[[AssignedTask], object] | None = None,
+        speed: float = 1.0,
+        rate: float = 1.0,
+        payload: float = 0.0,
+        capabilities: Sequence[str] = (),
+        range: float | Callable[[], float] = 1e9,
+        paused: Callable[[], bool] | None = None,
+    ) -> PollingFuture[None]:
+        """
+        Execute the tasks that the swarm assigns to this robot, until the call is cancelled.
+
+        The robot has one task at a time. Cancelling the call stops the robot, hands its task back,
+        and takes the robot off duty.
+
+        :param handler: coroutine function called with each `AssignedTask`. The task is done if it
+            returns and fails if it raises, unless it returns a `TaskEnd`. When the robot must stop,
+            it gets `asyncio.CancelledError` and has `tasks_stop_time` (swarm.yaml) to do so; after
+            that, another robot may take the task.
+        :param position: (x, y) or (x, y, z) in m, or a function that returns them, called about
+            once per second. None takes the robot off duty: it hands back its task, and a mission
+            that holds the robot loses it.
+        :param moved: called with the task whenever its position changes, e.g. when its object
+            moves.
+        :param speed: speed of the robot, m/s.
+        :param rate: work done per second.
+        :param payload: load that the robot can carry, kg.
+        :param capabilities: names of the robot's capabilities.
+        :param range: remaining driving range in m, or a function that returns it.
+        :param paused: function called before `position`; True means that the robot is temporarily
+            unable to work. It hands back its task, and a mission that holds the robot waits for it.
+        :raises ValueError: when awaited, if a value is out of its range.
+        """
+
+        def state() -> WorkerState:
+            if paused is not None and paused():
+                return pause_to_message()
+            at = position() if callable(position) else position
+            if at is None:
+                return WorkerState(on_duty=False)
+            x, y, z = (*at, 0.0)[:3]
+            message = WorkerState(
+                on_duty=True,
+                x=x,
+                y=y,
+                z=z,
+                speed=speed,
+                rate=rate,
+                payload=payload,
+                capabilities=[carried(name) for name in capabilities],
+                range=range() if callable(range) else range,
+            )
+            fit(message)
+            worker_from_message('this robot', message)
+            return message
+
+        return self._play(_serve, handler, state, moved)
+
+    def _orders(self) -> WatchIterator[TaskOrder]:
+        """Iterate over the robot's task orders."""
+        return self._connection.stream(
+            lambda push, group: self._connection.listen(
+                TaskOrder, 'task_order', push, group, depth=ORDERS_DEPTH, latched=False
+            )
+        )
+
+    def _tell(self, state: WorkerState) -> PollingFuture[None]:
+        """Publish the robot's availability and position."""
+        return self._connection.publish('worker', state)
+
+    def _stop_time(self) -> PollingFuture[float | None]:
+        """Query how many seconds the robot may take to stop; None if unknown."""
+        return self._connection.ask(
+            GetParameters,
+            'consensus_node/get_parameters',
+            GetParameters.Request(names=['tasks_stop_time']),
+            convert=lambda found: found.values[0].double_value or None if found.values else None,
+            otherwise=lambda _: None,
+            timeout=REPORT_TIMEOUT_S,
+        )
+
+    def _report(self, task: str, award: int, kind: int, reason: str) -> PollingFuture[ReportAnswer]:
+        """Report the outcome of a task that the robot was ordered to start."""
+        return self._connection.ask(
+            ReportTask,
+            'report_task',
+            ReportTask.Request(task=task, award=award, kind=kind, reason=reason),
+            convert=lambda x: ReportAnswer(x.taken, x.reason),
+            otherwise=lambda why: ReportAnswer(False, why),
+            timeout=REPORT_TIMEOUT_S,
+        )
+
+
+async def _serve(
+    calls: WorkerCalls,
+    loop: Loop,
+    handler: Handler,
+    state: Callable[[], WorkerState],
+    moved: Callable[[AssignedTask], object] | None,
+) -> None:
+    await TaskWorker(calls, loop, handler, state, moved).run()
+
+
+class AsyncioTasks(Twin):
+    """`Tasks` for asyncio programs."""
+
+    add = awaited(Tasks.add)
+    data = awaited(Tasks.data)
+    cancel = awaited(Tasks.cancel)
+    list = awaited(Tasks.list)
+    changes = iterated(Tasks.changes)
+    serve = played(Tasks.serve)
+    _orders = iterated(Tasks._orders)
+    _tell = awaited(Tasks._tell)
+    _stop_time = awaited(Tasks._stop_time)
+    _report = awaited(Tasks._report)
+
+
+def _outcome_from(response: AddTask.Response | CancelTask.Response) -> TaskOutcome:
+    status = Status(response.status)
+    # The response carries the result only as a reason string.
+    result = _RESULTS.get(response.reason)
+    if status is Status.DECIDED:
+        result = TaskResultStatus.DONE
+    return TaskOutcome(status, response.reason, response.index, result)
+
+
+_RESULTS = {
+    reason: status for kind in (TASKS, TASKS_WITH_DATA) for status, reason in kind.reasons.items()
+}

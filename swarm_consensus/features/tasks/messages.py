@@ -1,0 +1,182 @@
+"""Runtime inputs and outputs of tasks."""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.operations import (
+    AddTask,
+    AddTaskWithData,
+    CancelTask,
+    ReportKind,
+    TaskResult,
+)
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.protocols.values import value
+from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
+
+
+@value
+class TaskRequest(FeatureInput):
+    """Local request to add or cancel a task."""
+
+    key: int
+    operation: AddTask | AddTaskWithData | CancelTask
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class TasksRequest(FeatureInput):
+    """
+    Local request to read the tasks from the locally applied state.
+
+    :param name: name of one task, live or ended, which overrides the other filters; '' requests a
+        page of tasks.
+    :param ended: whether to include ended tasks.
+    :param prefix: name prefix to match.
+    :param after: last name of the previous page; only later names are returned.
+    :param count_max: maximum number of tasks per page.
+    """
+
+    key: int
+    name: str = ''
+    ended: bool = False
+    prefix: str = ''
+    after: str = ''
+    count_max: int = 1_000
+
+
+@value
+class WorkerUpdate(FeatureInput):
+    """
+    State of this robot as a worker; None takes it off duty.
+
+    Must be resent whenever the robot moves, and at least once per `silence_ns`.
+    """
+
+    worker: Worker | None
+
+
+@value
+class WorkerPause(FeatureInput):
+    """
+    Report that this robot temporarily cannot work; repeated in place of `WorkerUpdate`.
+
+    The robot hands back its tasks once it has stopped, but stays with a mission that holds it.
+    """
+
+
+@value
+class TaskEnded(FeatureInput):
+    """
+    Report of a started task's outcome; the robot has stopped working on it.
+
+    :param award: award number from the `TaskGo`.
+    :param kind: DONE, FAILED or STOPPED.
+    """
+
+    task: str
+    award: int
+    kind: ReportKind
+    reason: str = ''
+
+
+@value
+class DrainRequest(FeatureInput):
+    """
+    Request to stop and go off duty before shutdown; answered by `DrainResponse`.
+
+    The robot's tasks reopen immediately instead of when its duty expires.
+
+    :param heard: whether reports from the user's node can still arrive.
+    """
+
+    heard: bool = True
+
+
+TaskInput = TaskRequest | TasksRequest | WorkerUpdate | WorkerPause | TaskEnded | DrainRequest
+
+
+@value
+class TaskResponse(FeatureOutput):
+    """
+    Response to a TaskRequest; always sent.
+
+    :param status: DECIDED if the operation succeeded.
+    :param result: the task book's result, if the request reached it.
+    """
+
+    key: int
+    status: Status
+    reason: str
+    result: TaskResult | None = None
+
+
+@value
+class TasksResponse(FeatureOutput):
+    """
+    Response to a TasksRequest; always sent.
+
+    :param applied_index: log index at which the tasks were read.
+    :param records: the tasks, sorted by name.
+    :param more: whether more tasks follow the last record.
+    """
+
+    key: int
+    applied_index: int
+    records: tuple[TaskRecord, ...]
+    more: bool = False
+
+
+@value
+class DrainResponse(FeatureOutput):
+    """
+    Response to a DrainRequest; always sent within `leave_ns`.
+
+    :param done: whether the log shows this robot as off duty; if not, its tasks reopen when its
+        duty expires.
+    """
+
+    done: bool
+
+
+@value
+class TaskChanged(FeatureOutput):
+    """Notification of a task change, sent in log order."""
+
+    record: TaskRecord
+
+
+@value
+class TaskGo(FeatureOutput):
+    """Request to start a task now; must be answered with TaskEnded."""
+
+    record: TaskRecord
+
+
+@value
+class TaskRenewal(FeatureOutput):
+    """
+    Permission to continue a started task; sent with the `TaskGo` and then periodically.
+
+    :param valid_ns: how long the robot may continue without another renewal.
+    :param clock_ms: current time on the task clock, which the record's times refer to.
+    """
+
+    record: TaskRecord
+    valid_ns: int
+    clock_ms: int
+
+
+@value
+class TaskStop(FeatureOutput):
+    """
+    Request to stop a task immediately; must be answered with TaskEnded unless already sent.
+
+    :param award: award number from the `TaskGo`.
+    """
+
+    task: str
+    award: int
+    reason: str

@@ -1,0 +1,218 @@
+"""
+Tasks in consensus_node: services to add, cancel, list and report them, and three topics.
+
+The user's node publishes the robot's availability on `worker` and receives its assignments on
+`task_order`. `task_events` carries every task change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import threading
+from typing import Any, ClassVar
+
+from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.tasks.messages import (
+    DrainRequest,
+    DrainResponse,
+    TaskChanged,
+    TaskGo,
+    TaskRenewal,
+    TaskRequest,
+    TaskResponse,
+    TasksRequest,
+    TaskStop,
+    WorkerPause,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.node import convert as task_convert
+from swarm_consensus.features.tasks.node.departure import DepartureDeadline
+from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
+from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
+    AddTaskAtObject,
+    Operation,
+)
+from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData as AddWithData
+from swarm_consensus.features.tasks.protocol.operations import CancelTask as CancelOperation
+from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
+from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.runtime_requests import INACTIVE, duration_ns
+from swarm_consensus.nodes.state_subscriptions import StateSubscriptions
+from swarm_consensus.runtime.driver import Driver
+from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
+
+# Number of task events queued for slow subscribers.
+EVENTS_DEPTH = 1000
+ORDERS_DEPTH = 20
+# Margin added to the runtime's timeout for handing back tasks, which it meets unless its disk
+# hangs.
+LEAVE_MARGIN_S = 1.0
+NO_MAP = (
+    'this robot has no map of objects; `objects: true` under `consensus` in swarm.yaml gives it one'
+)
+
+TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStop | DrainResponse
+
+
+class TaskServices(NodePart):
+    """Node part for tasks."""
+
+    outputs: ClassVar[tuple[type, ...]] = (
+        TaskChanged,
+        TaskGo,
+        TaskRenewal,
+        TaskStop,
+        DrainResponse,
+    )
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._robot = context.config.robot
+        self._has_objects = context.config.objects
+        self._leave_s = context.config.tasks.leave_ns * 1e-9 + LEAVE_MARGIN_S
+        # Whether this robot's tasks have been handed back, and the deadline for that.
+        self._handed_back = threading.Event()
+        self._deadline: DepartureDeadline | None = None
+        self._worker_refused = ''
+        self._serve(AddTask, 'add_task', self._on_add)
+        self._serve(AddTaskWithData, 'add_task_with_data', self._on_add)
+        self._serve(CancelTask, 'cancel_task', self._on_cancel)
+        self._serve(ListTasks, 'list_tasks', self._on_list)
+        self._serve(ReportTask, 'report_task', self._on_report)
+
+        def reliable(depth: int) -> QoSProfile:
+            return QoSProfile(
+                depth=depth,
+                reliability=ReliabilityPolicy.RELIABLE,
+                durability=DurabilityPolicy.VOLATILE,
+            )
+
+        self._events = self._advertise(TaskState, 'task_events', reliable(EVENTS_DEPTH))
+        self._orders = self._advertise(TaskOrder, 'task_order', reliable(ORDERS_DEPTH))
+        self._subscribe(WorkerState, 'worker', self._on_worker, reliable(1))
+        # During a name conflict, the state may be that of the other robot's worker.
+        on_worker = context.name_conflicts.guard_subscription(self._on_worker)
+        workers = StateSubscriptions(
+            self._node, WorkerState, 'worker', on_worker, reliable(1), self._group
+        )
+        self._destroyers.append(workers.destroy)
+
+    def begin(self, driver: Driver) -> None:
+        """Start accepting task reports and worker states."""
+        super().begin(driver)
+        self._handed_back.clear()
+        self._deadline = None
+
+    def leave(self, *, heard: bool) -> Callable[[], bool]:
+        """Hand back this robot's tasks, so that peers need not wait for it to time out."""
+        if self._driver is not None and not self._handed_back.is_set():
+            self._driver.put(DrainRequest(heard))
+            if self._deadline is None:
+                self._deadline = DepartureDeadline(self._leave_s, self._node.get_clock().now)
+        deadline = self._deadline
+        return lambda: self._handed_back.is_set() or deadline is None or deadline.expired()
+
+    def deliver(self, output: TaskOutput) -> None:
+        """Publish task states and this robot's orders."""
+        if isinstance(output, TaskChanged):
+            self._events.publish(task_convert.state_to_message(output.record))
+        elif isinstance(output, TaskRenewal):
+            order = task_convert.go_to_message(output, output.valid_ns * 1e-9)
+            self._orders.publish(order)
+        elif isinstance(output, TaskStop):
+            self._orders.publish(task_convert.stop_to_message(output))
+        elif isinstance(output, DrainResponse):
+            self._handed_back.set()
+
+    # -- input -------------------------------------------------------------------------------------
+
+    def _on_worker(self, message: WorkerState) -> None:
+        driver = self._driver
+        if driver is None:
+            return
+        try:
+            worker = task_convert.worker_from_message(self._robot, message)
+        except ValueError as error:
+            if str(error) != self._worker_refused:
+                self._node.get_logger().warning(f'a message on `worker` is dropped: {error}')
+            self._worker_refused = str(error)
+            return
+        self._worker_refused = ''
+        driver.put(WorkerPause() if task_convert.is_pause(message) else WorkerUpdate(worker))
+
+    async def _on_add(
+        self, request: AddTask.Request | AddTaskWithData.Request, response: Any
+    ) -> Any:
+        operation: Operation | AddWithData | AddTaskAtObject
+        try:
+            operation = task_convert.add_from_request(request)
+        except ValueError as error:
+            return _fill(response, TaskResponse(0, Status.REFUSED, str(error)))
+        if isinstance(request, AddTaskWithData.Request):
+            if not request.object:
+                operation = AddWithData(operation, bytes(request.data))
+            elif not self._has_objects:
+                return _fill(response, TaskResponse(0, Status.REFUSED, NO_MAP))
+            else:
+                operation = AddTaskAtObject(operation, request.object, bytes(request.data))
+        return _fill(response, await self._do(operation, request.timeout, request.request_id))
+
+    async def _on_cancel(
+        self, request: CancelTask.Request, response: CancelTask.Response
+    ) -> CancelTask.Response:
+        if len(request.why) > REASON_CHARACTERS_MAX:
+            reason = f'why has {len(request.why)} characters, at most {REASON_CHARACTERS_MAX}'
+            return _fill(response, TaskResponse(0, Status.REFUSED, reason))
+        operation = CancelOperation(request.task, request.why)
+        return _fill(response, await self._do(operation, request.timeout, request.request_id))
+
+    async def _do(
+        self, operation: Operation | AddWithData | AddTaskAtObject, timeout: float, request_id: str
+    ) -> TaskResponse:
+        timeout_ns = duration_ns(timeout)
+        at_object = isinstance(operation, AddTaskAtObject)
+        request: Any = TaskAtObjectRequest if at_object else TaskRequest
+        answer = await self._ask(lambda key: request(key, operation, request_id, timeout_ns))
+        return answer or TaskResponse(0, Status.REFUSED, INACTIVE)
+
+    async def _on_list(
+        self, request: ListTasks.Request, response: ListTasks.Response
+    ) -> ListTasks.Response:
+        answer = await self._ask(
+            lambda key: TasksRequest(
+                key, request.task, request.ended, request.prefix, request.after, request.count_max
+            )
+        )
+        if answer is None:
+            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            return response
+        response.status = int(Status.DECIDED)
+        response.index = answer.applied_index
+        response.tasks = [task_convert.state_to_message(each) for each in answer.records]
+        response.more = answer.more
+        return response
+
+    async def _on_report(
+        self, request: ReportTask.Request, response: ReportTask.Response
+    ) -> ReportTask.Response:
+        driver = self._driver
+        if driver is None:
+            response.reason = INACTIVE
+            return response
+        try:
+            update = task_convert.report_from_request(request)
+        except ValueError as error:
+            response.reason = str(error)
+            return response
+        driver.put(update)
+        response.taken = True
+        return response
+
+
+def _fill(response: Any, answer: TaskResponse) -> Any:
+    response.status, response.reason = int(answer.status), answer.reason
+    response.index = 0 if answer.result is None else answer.result.index
+    return response

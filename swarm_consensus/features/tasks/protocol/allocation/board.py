@@ -1,0 +1,193 @@
+"""
+One robot's view of all bids, including its own, and the resulting winners.
+
+The higher bid wins, and ties go to the robot with the smaller name. This is a total order, so
+robots that know the same bids agree on the winners. A task that needs k robots goes to the k best
+bids.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+import hashlib
+
+import numpy as np
+
+from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.messages import (
+    HASH_BYTES,
+    BidStatement,
+    KnownRow,
+)
+
+
+class Board:
+    """
+    The newest statement of every robot.
+
+    :param robot: name of the robot that owns the board.
+    :ivar absent: robots whose bids are ignored.
+    """
+
+    def __init__(self, robot: str) -> None:
+        self._robot = robot
+        self._statements: dict[str, BidStatement] = {}
+        self._bids: dict[str, dict[str, float]] = {}
+        self.absent: frozenset[str] = frozenset()
+        self._hash = b''
+        self._field = OpenTasks(())
+        # For each task in the field, the bid to beat and whether this robot wins a tie with it.
+        self._to_beat: Floats = np.zeros(0)
+        self._beaten_by_equal: Flags = np.zeros(0, bool)
+        # Task indexes whose bid to beat must be recomputed on next use.
+        self._unweighed: set[int] = set()
+
+    @property
+    def statements(self) -> Iterable[BidStatement]:
+        """Return the newest statement of each robot."""
+        return self._statements.values()
+
+    def statement(self, robot: str) -> BidStatement | None:
+        """Return a robot's newest statement, or None if there is none."""
+        return self._statements.get(robot)
+
+    def present(self, statement: BidStatement) -> bool:
+        """Return whether a statement counts because its robot is not absent."""
+        return statement.robot not in self.absent
+
+    def put(self, statement: BidStatement) -> bool:
+        """Store a statement; return whether it is new."""
+        before = self._statements.get(statement.robot)
+        if before is not None and not self._is_newer(statement, before):
+            return False
+        self._statements[statement.robot] = statement
+        self._hash = b''
+        if statement.robot not in self.absent:
+            self._replace(statement.robot, () if before is None else before.bids, statement.bids)
+        return True
+
+    @staticmethod
+    def _is_newer(statement: BidStatement, before: BidStatement) -> bool:
+        if statement.incarnation == before.incarnation:
+            return statement.version > before.version
+        return statement.incarnation > before.incarnation
+
+    def set_absent(self, robots: frozenset[str]) -> None:
+        """Ignore the bids of exactly these robots."""
+        for robot in sorted(robots ^ self.absent):
+            statement = self._statements.get(robot)
+            if statement is not None:
+                gone = robot in robots
+                self._replace(robot, statement.bids if gone else (), () if gone else statement.bids)
+        self.absent = robots
+
+    def _replace(
+        self, robot: str, before: Iterable[tuple[str, float]], after: Iterable[tuple[str, float]]
+    ) -> None:
+        old, new = dict(before), dict(after)
+        for task, bid in old.items():
+            if new.get(task) != bid:
+                bids = self._bids[task]
+                del bids[robot]
+                if not bids:
+                    del self._bids[task]
+                self._touch(robot, task)
+        for task, bid in new.items():
+            if old.get(task) != bid:
+                self._bids.setdefault(task, {})[robot] = bid
+                self._touch(robot, task)
+
+    def _touch(self, robot: str, task: str) -> None:
+        if robot != self._robot:
+            place = self._field.places.get(task)
+            if place is not None:
+                self._unweighed.add(place)
+
+    # -- winners -----------------------------------------------------------------------------------
+
+    def set_field(self, field: OpenTasks) -> None:
+        """Set the open tasks."""
+        self._field = field
+        self._to_beat = np.zeros(len(field))
+        self._beaten_by_equal = np.ones(len(field), bool)
+        self._unweighed = {field.places[task] for task in self._bids if task in field.places}
+
+    def _weigh_all(self) -> None:
+        for place in self._unweighed:
+            self._weigh(place)
+        self._unweighed.clear()
+
+    def _weigh(self, place: int) -> None:
+        task = self._field.tasks[place]
+        others = [
+            (-bid, robot)
+            for robot, bid in self._bids.get(task.task, {}).items()
+            if robot != self._robot
+        ]
+        if len(others) < task.robots:
+            self._to_beat[place], self._beaten_by_equal[place] = 0.0, True
+            return
+        height, robot = min(others) if task.robots == 1 else sorted(others)[task.robots - 1]
+        self._to_beat[place] = -height
+        self._beaten_by_equal[place] = self._robot < robot
+
+    def beats(self, bids: Floats) -> Flags:
+        """Return, for each task in the field, whether this robot's bid would win."""
+        if self._unweighed:
+            self._weigh_all()
+        result: Flags = (bids > self._to_beat) | ((bids == self._to_beat) & self._beaten_by_equal)
+        return result
+
+    def holds(self, name: str, bid: float) -> bool:
+        """Return whether this robot's bid for an open task is among the winners."""
+        if self._unweighed:
+            self._weigh_all()
+        place = self._field.places[name]
+        height = self._to_beat[place]
+        return bool(bid > height or (bid == height and self._beaten_by_equal[place]))
+
+    def winners(self, task: str) -> tuple[str, ...]:
+        """Return a task's winners by the known bids, best first; () if there are none."""
+        place = self._field.places.get(task)
+        if place is None:
+            return ()
+        bids = self._bids.get(task, {})
+        best = sorted(bids, key=lambda robot: (-bids[robot], robot))
+        return tuple(best[: self._field.tasks[place].robots])
+
+    # -- synchronization ---------------------------------------------------------------------------
+
+    def known(self) -> tuple[KnownRow, ...]:
+        """Return the version of each robot's newest statement, sorted by robot."""
+        return tuple(
+            [(name, x.incarnation, x.version) for name, x in sorted(self._statements.items())]
+        )
+
+    def hash(self) -> bytes:
+        """Return a hash of `known`."""
+        if not self._hash:
+            lines = [f'{name}\0{number}\0{version}\n' for name, number, version in self.known()]
+            text = ''.join(lines).encode('utf-8', 'surrogatepass')
+            self._hash = hashlib.blake2b(text, digest_size=HASH_BYTES).digest()
+        return self._hash
+
+    def newer_than(self, rows: Iterable[KnownRow]) -> list[BidStatement]:
+        """Return the statements that a peer with the versions in `rows` lacks."""
+        known = {name: (incarnation, version) for name, incarnation, version in rows}
+        return [
+            statement
+            for name, statement in sorted(self._statements.items())
+            if _number(statement) > known.get(name, (0, 0))
+        ]
+
+    def lacks(self, rows: Iterable[KnownRow]) -> bool:
+        """Return whether `rows` lists a statement that is missing locally."""
+        for name, incarnation, version in rows:
+            statement = self._statements.get(name)
+            if statement is None or _number(statement) < (incarnation, version):
+                return True
+        return False
+
+
+def _number(statement: BidStatement) -> tuple[int, int]:
+    return statement.incarnation, statement.version

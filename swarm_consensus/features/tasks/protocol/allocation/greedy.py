@@ -1,0 +1,142 @@
+"""
+Centralized alternatives to CBBA, which need to know all robots.
+
+`sequential_greedy` assigns one task at a time to the highest bidder (Choi, Brunet, How 2009,
+algorithm 2); CBBA reaches the same result without a central view. `best_assignment` is optimal for
+one task per robot.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+import numpy as np
+
+from swarm_consensus.features.tasks.protocol.allocation.bundle import Bundle, NextTask
+from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
+from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.scoring import PlannedRoute, Scoring
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.protocols.values import value
+
+
+@value
+class Assignment:
+    """
+    An assignment of tasks to robots.
+
+    :ivar bundles: bundle of each robot, by name.
+    :ivar total: sum of the winning bids.
+    """
+
+    bundles: dict[str, Bundle]
+    total: float
+
+    def winners(self, task: str) -> tuple[str, ...]:
+        """Return the robots assigned to a task, sorted by name."""
+        return tuple([robot for robot, each in sorted(self.bundles.items()) if task in each])
+
+
+def sequential_greedy(
+    field: OpenTasks,
+    workers: Sequence[Worker],
+    scoring: Scoring,
+    bundle_max: int,
+    now_s: float = 0.0,
+) -> Assignment:
+    """
+    Assign tasks in descending bid order until no task has a positive gain.
+
+    Ties go to the robot with the smaller name, as in `Board`.
+
+    :raises AllocationError: two robots have the same name.
+    """
+    robots = {worker.robot: worker for worker in sorted(workers, key=lambda each: each.robot)}
+    bundles = {robot: Bundle() for robot in robots}
+    _check_names(workers, robots)
+    suited = {robot: field.suited(worker) for robot, worker in robots.items()}
+    places = np.array([task.robots for task in field.tasks], int)
+    total = 0.0
+    offers: dict[str, NextTask] = {}
+
+    def offer(robot: str) -> None:
+        bundle = bundles[robot]
+        offers.pop(robot, None)
+        if len(bundle) < bundle_max:
+            free: Flags = suited[robot] & (places > 0)
+            choice = bundle.choose(field, robots[robot], now_s, scoring, lambda bids: free)
+            if choice is not None:
+                offers[robot] = choice
+
+    for robot in robots:
+        offer(robot)
+    while offers:
+        winner = min(offers, key=lambda robot: (-offers[robot].bid, robot))
+        choice = offers[winner]
+        bundles[winner].take(field, choice)
+        total += choice.bid
+        places[choice.place] -= 1
+        for robot in robots:
+            # Other robots choose again only if their chosen task is no longer available.
+            gone = robot in offers and offers[robot].place == choice.place
+            if robot == winner or (gone and not places[choice.place]):
+                offer(robot)
+    return Assignment(bundles, total)
+
+
+def best_assignment(
+    field: OpenTasks, workers: Sequence[Worker], scoring: Scoring, now_s: float = 0.0
+) -> Assignment:
+    """
+    Assign at most one task to each robot, maximizing the total gain.
+
+    A task that needs k robots counts k times and may get fewer robots.
+
+    :raises AllocationError: two robots have the same name.
+    """
+    # Import lazily: SciPy is slow to load and only this method needs it.
+    from scipy.optimize import linear_sum_assignment
+
+    robots = {worker.robot: worker for worker in sorted(workers, key=lambda each: each.robot)}
+    _check_names(workers, robots)
+    bundles = {robot: Bundle() for robot in robots}
+    columns = [place for place, task in enumerate(field.tasks) for _ in range(task.robots)]
+    if not columns or not robots:
+        return Assignment(bundles, 0.0)
+    rows = []
+    for worker in robots.values():
+        gains: Floats = scoring.gains(PlannedRoute(field, worker, now_s, ()))[0]
+        rows.append(np.where(field.suited(worker) & (gains > 0), gains, 0.0)[columns])
+    matrix = np.array(rows)
+    total = 0.0
+    for row, column in zip(*linear_sum_assignment(matrix, maximize=True), strict=True):
+        gain = float(matrix[row, column])
+        if gain > 0:
+            robot = list(robots)[row]
+            bundles[robot].take(field, NextTask(columns[column], 0, gain, gain))
+            total += gain
+    return Assignment(bundles, total)
+
+
+def without_unfilled(field: OpenTasks, assign: Callable[[OpenTasks], Assignment]) -> Assignment:
+    """
+    Repeat the assignment without understaffed tasks, so that no robot waits for them.
+
+    Tasks are dropped one at a time, starting with the one that lacks the most robots.
+    """
+    while True:
+        assignment = assign(field)
+        lacking = {
+            task.task: task.robots - len(found)
+            for task in field.tasks
+            if task.robots > 1 and 0 < len(found := assignment.winners(task.task)) < task.robots
+        }
+        if not lacking:
+            return assignment
+        gone = max(lacking, key=lambda name: (lacking[name], name))
+        field = OpenTasks([task for task in field.tasks if task.task != gone])
+
+
+def _check_names(workers: Sequence[Worker], robots: dict[str, Worker]) -> None:
+    if len(robots) != len(workers):
+        raise AllocationError('two robots have the same name')

@@ -1,0 +1,64 @@
+"""
+Task data: an opaque payload that only user programs read.
+
+The payload is stored in the key-value store from when its task is added until it ends. It is
+therefore included in snapshots and read like any other key.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    RESERVED_PREFIX,
+    Delete,
+    Put,
+    ResultStatus,
+)
+from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.operations import AddTask, TaskResult, TaskResultStatus
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+
+# Format that introduced task data. The first release let users write these keys.
+TASK_DATA_FORMAT = 8
+
+
+def data_key(task: str) -> str:
+    """Return the key that holds the data of a task."""
+    return f'{RESERVED_PREFIX}tasks/{task}'
+
+
+def object_key(task: str) -> str:
+    """Return the key that holds the ID of a task's target object."""
+    return f'{RESERVED_PREFIX}task_objects/{task}'
+
+
+def add_with_keys(
+    book: TaskBook, store: KeyValueStore, index: int, add: AddTask, keys: Mapping[str, bytes]
+) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
+    """Atomically add a task and keys; return the `TaskBook.apply` result and the events."""
+    events: Sequence[Event] = ()
+    if book.record(add.task.task) is None:
+        puts = [Put(key, content) for key, content in keys.items()]
+        stored, events = store.transact(index, puts)
+        if stored.status is not ResultStatus.DONE:
+            return TaskResult(TaskResultStatus.FULL, index), (), ()
+    result, changes = book.apply(index, store.leases.time_ms, add)
+    if events and result.status is not TaskResultStatus.DONE:
+        store.transact(index, [Delete(key) for key in keys])
+        events = ()
+    return result, changes, events
+
+
+def forget_data(
+    store: KeyValueStore, index: int, format_: int, changed: Iterable[TaskRecord]
+) -> Sequence[Event]:
+    """Delete the keys of finished tasks and return the events."""
+    if format_ < TASK_DATA_FORMAT:
+        return ()
+    names = [record.name for record in changed if record.status.ended]
+    ended = [key(name) for name in names for key in (data_key, object_key)]
+    # Deleting a missing key produces no event.
+    return [event for key in ended for event in store.apply(index, Delete(key))[1]]

@@ -1,0 +1,183 @@
+"""Task book operations and their results."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Annotated
+
+from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
+from swarm_consensus.features.tasks.protocol.allocation.values import (
+    ID_CHARACTERS_MAX,
+    NUMBER_MAX,
+    TEAM_MAX,
+    Task,
+)
+from swarm_consensus.protocols.bounds import Bounds
+from swarm_consensus.protocols.values import value
+
+# These limits are part of the state machine, so they are identical on every robot.
+REASON_CHARACTERS_MAX = 512
+ATTEMPTS_MAX = 1_000
+TTL_MS_MAX = 3_600_000
+MOVES_MAX = 1_000
+
+_Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
+_Reason = Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
+
+
+@value
+class AddTask:
+    """
+    Operation that adds an open task.
+
+    :param task: the task, with times in ms from when it is added (0 if unset); the book converts
+        them to task clock times.
+    :param attempts_max: number of failures after which the task is FAILED.
+    """
+
+    task: Task
+    attempts_max: Annotated[int, Bounds(minimum=1, maximum=ATTEMPTS_MAX)] = 3
+
+
+@value
+class AddTaskWithData:
+    """Operation that adds a task with user data; see `features/tasks/protocol/data.py`."""
+
+    add: AddTask
+    data: bytes
+
+
+@value
+class AddTaskAtObject:
+    """
+    Operation that adds a task at a map object; see `features/tasks/protocol/objects.py`.
+
+    :param object: id of the object.
+    :param data: user data as in AddTaskWithData; b'' if there is none.
+    """
+
+    add: AddTask
+    object: _Id
+    data: bytes = b''
+
+
+@value
+class TaskMove:
+    """
+    New location of a task that is attached to an object.
+
+    :param object: current id of the object.
+    :raises AllocationError: if the location is out of range.
+    """
+
+    task: _Id
+    object: _Id
+    x_m: float
+    y_m: float
+    z_m: float
+
+    def __post_init__(self) -> None:
+        if not all(abs(each) <= NUMBER_MAX for each in (self.x_m, self.y_m, self.z_m)):
+            raise AllocationError(f"task '{self.task}' cannot be that far away")
+
+
+@value
+class MoveTasks:
+    """Operation that relocates tasks whose objects have moved."""
+
+    moves: Annotated[tuple[TaskMove, ...], Bounds(length_max=MOVES_MAX)]
+
+
+@value
+class CancelTask:
+    """Operation that cancels a task; its holders stop first."""
+
+    task: _Id
+    reason: _Reason = ''
+
+
+@value
+class Renew:
+    """
+    Operation that starts or renews a robot's duty, so that it can get and keep tasks.
+
+    :param incarnation: boot of the robot; tasks held by an earlier boot are reopened.
+    :param ttl_ms: duration of the duty in committed time, starting no earlier than the request; 0
+        means that the robot has stopped and releases all its tasks.
+    """
+
+    robot: _Id
+    incarnation: int
+    ttl_ms: Annotated[int, Bounds(maximum=TTL_MS_MAX)]
+
+
+@value
+class Award:
+    """
+    Operation that awards a task to robots.
+
+    :param revision: expected revision of the task.
+    :param robots: (robot, incarnation) for each robot the task needs; all must be on duty.
+    """
+
+    task: _Id
+    revision: int
+    robots: Annotated[tuple[tuple[_Id, int], ...], Bounds(length_max=TEAM_MAX)]
+
+
+class ReportKind(IntEnum):
+    """Kind of report about a held task; the numbers are part of the wire format."""
+
+    STARTED = 1
+    DONE = 2
+    FAILED = 3
+    STOPPED = 4  # the robot stopped working on the task, on request or because it cannot continue
+
+
+@value
+class Report:
+    """
+    Operation that reports a robot's progress on a task.
+
+    :param award: number of the award under which the robot holds the task.
+    :param robot: the reporting robot; it has stopped unless `kind` is STARTED.
+    """
+
+    task: _Id
+    award: int
+    robot: _Id
+    kind: ReportKind
+    reason: _Reason = ''
+
+
+Operation = AddTask | CancelTask | Renew | Award | Report
+
+
+class TaskResultStatus(IntEnum):
+    """Result status of an operation; the numbers are stored in snapshots."""
+
+    DONE = 1
+    CONFLICT = 2  # the task is not in the expected state; the result has its current revision
+    NOT_FOUND = 3  # the task does not exist, or has ended and been evicted
+    EXISTS = 4  # a task with this name already exists
+    FULL = 5  # too many tasks or robots
+    INVALID = 6  # wrong number of robots for the task, or a duplicate robot
+    NOT_ON_DUTY = 7  # a robot is off duty or has rebooted
+    BLOCKED = 8  # lower-order tasks in the same group have not ended
+    ENDED = 9  # the task has already ended
+    SESSION_EXPIRED = 10  # not applied now; unknown whether it was applied earlier
+
+
+@value
+class TaskResult:
+    """
+    Result of one operation.
+
+    :param index: log index of the operation.
+    :param revision: revision of the task after the operation; 0 if the task does not exist or none
+        is involved.
+    """
+
+    status: TaskResultStatus
+    index: int
+    revision: int = 0

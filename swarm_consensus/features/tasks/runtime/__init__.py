@@ -1,0 +1,1 @@
+"""Runtime behaviour of tasks. Imports no ROS."""

@@ -1,0 +1,118 @@
+"""
+Claims a robot's next task: proposes an award for the task that it appears to have won.
+
+A mission's search for a robot is bid on like a task. In that case this module only flags the win;
+the mission's history records the chosen robot.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.replicated import Outcome, ReplicatedState
+from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.operations import Award
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.features.tasks.runtime.held_tasks import way_s
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.proposals import Proposals
+
+# Delay before retrying an award that was not committed.
+RETRY_NS = SECOND // 4
+
+
+class TaskClaims:
+    """
+    Task claims of one robot.
+
+    :param bidder: the bidding protocol, which knows the current winners.
+    """
+
+    def __init__(
+        self,
+        robot: str,
+        settings: TaskSettings,
+        state: ReplicatedState,
+        proposals: Proposals,
+        bidder: Bidder,
+        searches: RobotSearches,
+    ) -> None:
+        self._robot = robot
+        self._settings = settings
+        self._state = state
+        self._proposals = proposals
+        self._bidder = bidder
+        self._searches = searches
+        self._claiming = False
+        self._claim_at_ns = 0
+        # The task and team that this robot would claim, and since when they have been unchanged.
+        self._candidate: tuple[str, tuple[str, ...]] = ('', ())
+        self._candidate_since_ns = 0
+
+    def step(self, worker: Worker | None, duty_until_ns: int, clock_s: float, now_ns: int) -> None:
+        """
+        Propose an award for the next task on this robot's path once its winners are stable.
+
+        :param worker: this robot's state; None if it is not free.
+        :param duty_until_ns: time until which the robot is certainly on duty.
+        :param clock_s: current task clock time.
+        """
+        settings = self._settings
+        name, winners = ('', ()) if worker is None else self._next(worker, clock_s)
+        if (name, winners) != self._candidate:
+            self._candidate, self._candidate_since_ns = (name, winners), now_ns
+        if (
+            not name
+            or self._claiming
+            or now_ns < self._claim_at_ns
+            or now_ns - self._candidate_since_ns < settings.settle_ns
+            or now_ns >= duty_until_ns - settings.stop_ns - settings.renew_ns
+        ):
+            return
+        if name in self._searches.tasks:
+            self._searches.won = name
+            self._claim_at_ns = now_ns + RETRY_NS
+            return
+        record = self._state.tasks.live[name]
+        duties = self._state.tasks.duties
+        if any(robot not in duties for robot in winners):
+            return
+
+        def ended(outcome: Outcome | None) -> None:
+            self._claiming = False
+
+        self._claiming, self._claim_at_ns = True, now_ns + RETRY_NS
+        team = tuple([(robot, duties[robot]) for robot in winners])
+        award = Award(name, record.revision, team)
+        self._proposals.propose(TASKS, award, ended)
+
+    def _next(self, worker: Worker, clock_s: float) -> tuple[str, tuple[str, ...]]:
+        """
+        Return the next task to claim and its winners, or ('', ()) if there is none.
+
+        Multi-robot tasks without a full team are skipped, and a team's best bidder claims for all
+        of it. A task that opens later stays unclaimed until it is time to set off, since another
+        robot may come closer or a better task may appear.
+        """
+        live = self._state.tasks.live
+        for name in self._bidder.path:
+            winners = self._bidder.winners(name)
+            if name in self._searches.tasks:
+                if winners == (self._robot,):
+                    return name, winners
+                continue
+            record = live.get(name)
+            if record is None or len(winners) != record.task.robots:
+                continue
+            if winners[0] == self._robot:
+                return (name, winners) if self._is_time_for(record, worker, clock_s) else ('', ())
+        return '', ()
+
+    def _is_time_for(self, record: TaskRecord, worker: Worker, clock_s: float) -> bool:
+        """Return whether a robot that sets off now would arrive after the task opens."""
+        if not record.task.opens_ms:
+            return True
+        ready_s = clock_s + self._settings.settle_ns / SECOND
+        return ready_s + way_s(worker, record) >= record.task.opens_ms / 1000

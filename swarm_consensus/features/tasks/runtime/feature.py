@@ -1,0 +1,413 @@
+"""
+Task handling on one robot: bids for tasks, claims them and stops in time.
+
+Robots allocate tasks by exchanging non-binding bids (features/tasks/protocol/allocation). A robot
+that has been the apparent winner for long enough proposes an award, and starts only once the award
+is committed.
+
+The guarantee that two robots never execute the same task relies on the robot's duty (task_duty.py):
+the user's node is told to stop `stop_ns` before the duty expires. A robot that is disconnected or
+whose log is stalled is therefore at rest before others can get its tasks.
+
+Tasks awarded to an earlier boot are also tracked. The user's node is told to stop them and reports
+their outcomes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, get_args
+
+from swarm_consensus.decision.replicated import Applied
+from swarm_consensus.features.tasks.messages import (
+    DrainRequest,
+    DrainResponse,
+    TaskChanged,
+    TaskEnded,
+    TaskInput,
+    TaskRequest,
+    TasksRequest,
+    TasksResponse,
+    WorkerPause,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
+from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError
+from swarm_consensus.features.tasks.protocol.allocation.messages import (
+    MESSAGE_TYPES,
+    Bids,
+    BidsHash,
+    Message,
+)
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.runtime.claims import TaskClaims
+from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
+from swarm_consensus.features.tasks.runtime.duty import TaskDuty
+from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
+from swarm_consensus.features.tasks.runtime.late_reports import LateReports
+from swarm_consensus.features.tasks.runtime.reports import TaskReports
+from swarm_consensus.features.tasks.runtime.work import TaskWork
+from swarm_consensus.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.transport.guard import Receipt
+
+# Maximum number of tasks per page.
+RECORDS_MAX = 1_000
+# Polling interval at which an idle robot detects timeouts, such as a silent worker.
+LOOK_NS = 100 * MILLISECOND
+# Shorter pauses are not reported to a mission. This covers the time that a worker needs after a
+# release.
+PAUSE_GRACE_NS = 3 * SECOND
+
+
+class TaskFeature(Feature):
+    """
+    Runtime feature for tasks.
+
+    :ivar bidder: the bidding protocol.
+    """
+
+    requests = get_args(TaskInput)
+    requests_at_boot = (DrainRequest,)
+    messages = MESSAGE_TYPES
+    dormant = True
+
+    def __init__(self, core: Core) -> None:
+        self._config = config = core.config
+        self._settings = settings = config.tasks
+        self._state = state = core.state
+        self._incarnation = core.incarnation
+        self._proposals = core.proposals
+        self._sender = core.sender
+        self._members = core.members
+        self._log_members = core.log_members
+        self._log_held = core.log_held
+        bidder_config = settings.bidder(config.robot, core.incarnation, config.tick_ns)
+        self.bidder = Bidder(bidder_config, settings.scoring, core.random_for('tasks'))
+        self._reports = TaskReports(self.bidder, settings.scoring)
+        self._searches = core.searches
+        self._claims = TaskClaims(
+            config.robot, settings, state, core.proposals, self.bidder, core.searches
+        )
+        boot = config.robot, core.incarnation
+        self._duty = TaskDuty(*boot, settings, core.proposals)
+        self._late = LateReports(*boot, state, core.proposals)
+        self._work = TaskWork(core, self._duty, self._late)
+        self._worker: Worker | None = None
+        # Time of the last update from the user's node; None if there was none in this boot.
+        self._worker_told_ns: int | None = None
+        self._interlock = core.interlock
+        # The start of the pause, or the last moment of a stop during it.
+        self._paused_ns = 0
+        self._rebid_at_ns = 0
+        # Time at which shutdown was requested; None if it was not.
+        self._departing_ns: int | None = None
+        self._handed_back = False
+        # Committed time, and the local time at which it was observed.
+        self._time_ms = state.keyvalue.leases.time_ms
+        self._time_seen_ns = 0
+        self._guest_told = False
+        self._take_over_book([])
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def handle(self, request: TaskInput, now_ns: int, outputs: list[Output]) -> None:
+        """Process a user request or a worker update."""
+        if isinstance(request, DrainRequest):
+            self._hand_back(request, now_ns, outputs)
+            return
+        if self._log_members.guest and isinstance(request, (WorkerUpdate, WorkerPause, TaskEnded)):
+            # Duties are recorded in the log, in which a guest does not take part.
+            if not self._guest_told:
+                self._guest_told = True
+                reason = self._log_members.guest_reason
+                outputs.append(Notice(f'it is given no tasks: {reason}', warning=True))
+            return
+        self.dormant = False
+        if isinstance(request, TaskRequest):
+            self._change(request, now_ns, outputs)
+        elif isinstance(request, TasksRequest):
+            outputs.append(self._records(request))
+        elif isinstance(request, WorkerUpdate):
+            self._told_worker(request.worker, now_ns, outputs)
+        elif isinstance(request, WorkerPause):
+            self._told_worker(None, now_ns, outputs, paused=True)
+        else:
+            self._work.note_end(request)
+
+    def _change(self, request: TaskRequest, now_ns: int, outputs: list[Output]) -> None:
+        operation, size_max = request.operation, self._config.value_bytes_max
+        kind, reason = TASKS, ''
+        if isinstance(operation, AddTaskWithData):
+            kind, size = TASKS_WITH_DATA, len(operation.data)
+            if size > size_max:
+                reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
+        self._proposals.request(kind, request, now_ns, outputs, reason)
+
+    def _records(self, request: TasksRequest) -> TasksResponse:
+        book, index = self._state.tasks, self._state.index
+        if request.name:
+            record = book.record(request.name)
+            return TasksResponse(request.key, index, () if record is None else (record,))
+        count_max = min(request.count_max, RECORDS_MAX)
+        records, more = book.page(
+            request.prefix, request.after, ended=request.ended, count_max=count_max
+        )
+        return TasksResponse(request.key, index, records, more)
+
+    def _hand_back(self, request: DrainRequest, now_ns: int, outputs: list[Output]) -> None:
+        """
+        Go off duty permanently before shutdown; a `DrainResponse` follows.
+
+        A running task is not released until the user's node confirms that it has stopped. A STOP
+        may be lost, whereas a node that receives no renewals stops in time anyway.
+        """
+        if self._departing_ns is None:
+            self._departing_ns = now_ns
+            self._told_worker(None, now_ns, outputs)
+        if self._work.under_way and not request.heard:
+            # The awaited report cannot arrive, so time out immediately.
+            self._departing_ns = now_ns - self._settings.leave_ns
+        self._tell_handed_back(now_ns, outputs)
+
+    def _told_worker(
+        self, worker: Worker | None, now_ns: int, outputs: list[Output], paused: bool = False
+    ) -> None:
+        if self._departing_ns is not None:
+            worker = None
+        else:
+            self._searches.given_back = worker is None and not paused
+            if not self._duty.paused:
+                self._paused_ns = now_ns
+            self._duty.paused = paused
+        self._worker_told_ns = now_ns
+        self._work.repeat_stops(worker is not None and self._worker is None, outputs)
+        if worker is not None:
+            if self._worker is None:
+                live = self._state.tasks.live.values()
+                self._reports.look_at_needs([each.task for each in live], worker, outputs)
+            self._worker, self._duty.leaving = worker, False
+            return
+        if self._worker is not None or self._duty.until_ns > 0 or self._work.held:
+            self._duty.leave(now_ns)
+        self._worker = None
+        self._work.stop_all('the robot is paused' if paused else 'the robot goes off duty', outputs)
+
+    def receive(
+        self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process a message from a peer's bidder."""
+        self.dormant = False
+        self.bidder.receive(receipt.sender, message)
+
+    # -- the log ----------------------------------------------------------------------------------
+
+    def needs_time(self) -> bool:
+        """Return whether a robot is on duty or a task can expire."""
+        return self._state.tasks.needs_time
+
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Process the task changes or the time advance of a log entry."""
+        if applied.outcome is None:
+            self._look_at_time(now_ns)
+        if applied.tasks:
+            self._changed(applied.tasks, outputs)
+
+    def _look_at_time(self, now_ns: int) -> None:
+        time_ms = self._state.keyvalue.leases.time_ms
+        if time_ms != self._time_ms:
+            self._time_ms, self._time_seen_ns = time_ms, now_ns
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Handle the installation of a snapshot."""
+        self._look_at_time(now_ns)
+        self._take_over_book(outputs)
+
+    def _take_over_book(self, outputs: list[Output]) -> None:
+        """Reconcile the local task state with the book."""
+        live = self._state.tasks.live
+        if not live and self.dormant:
+            return
+        known = [*self.bidder.tasks, *self._work.held]
+        known = [name for name in known if name not in self._searches.tasks]
+        gone = [name for name in dict.fromkeys(known) if name not in live]
+        ended = [self._state.tasks.record(name) for name in gone]
+        self._changed([record for record in ended if record is not None], outputs)
+        # Tasks that are missing from the book have been evicted.
+        self.bidder.drop_tasks(gone)
+        for name in gone:
+            self._work.lose(name, 'the task is forgotten', outputs)
+        self._changed(list(live.values()), outputs, tell=False)
+
+    def _changed(
+        self, records: Iterable[TaskRecord], outputs: list[Output], tell: bool = True
+    ) -> None:
+        """
+        Process the current records of changed tasks.
+
+        :param tell: whether to emit `TaskChanged` notifications.
+        """
+        self.dormant = False
+        opened: dict[str, Task] = {}
+        closed: dict[str, None] = {}
+        own: list[str] = []
+        groups: set[str] = set()
+        for record in records:
+            name = record.name
+            if tell:
+                outputs.append(TaskChanged(record))
+            if self._holds(record):
+                own.append(name)
+                self._work.hold(record, outputs)
+            elif name in self._work.held:
+                self._work.lose(name, record.reason or 'it is with another robot', outputs)
+            opened.pop(name, None)
+            closed.pop(name, None)
+            if record.status is TaskStatus.OPEN and not self._state.tasks.blocked(record.task):
+                opened[name] = record.task
+            else:
+                closed[name] = None
+            if record.status.ended:
+                self._late.drop(name)
+            if record.task.group:
+                groups.add(record.task.group)
+        if groups:
+            for record in self._state.tasks.live.values():
+                if record.task.group in groups and record.status is TaskStatus.OPEN:
+                    if self._state.tasks.blocked(record.task):
+                        opened.pop(record.name, None)
+                        closed[record.name] = None
+                    else:
+                        closed.pop(record.name, None)
+                        opened[record.name] = record.task
+        self.bidder.drop_tasks(closed, own)
+        self.bidder.add_tasks(opened.values())
+        if self._worker is not None:
+            self._reports.look_at_needs(opened.values(), self._worker, outputs)
+
+    def _holds(self, record: TaskRecord) -> bool:
+        return self._config.robot in record.holders
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    def status(self) -> dict[str, Any]:
+        """Return the status fields that describe task allocation problems."""
+        return {'task_problems': self._reports.problems, 'bids_bent': self.bidder.bent}
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return 1 while this robot has or expects a task; poll periodically while on duty."""
+        departing = self._departing_ns is not None and not self._handed_back
+        if self._work.held or self._duty.leaving or departing:
+            return 1
+        if self._worker is None:
+            return NEVER
+        bids_as_it_is = (self.bidder.worker is None) == bool(self._searches.holder)
+        if not (self.bidder.idle and self._searches.idle and bids_as_it_is):
+            return 1
+        due_ns = min(self._duty.due_ns, now_ns + LOOK_NS)
+        return ticks_until(due_ns, now_ns, self._config.tick_ns)
+
+    def pass_time(self, ticks: int, ticks_max: int) -> None:
+        """Advance the timers by `ticks`."""
+        self.bidder.pass_time(ticks)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Enforce the duty deadline, then run the due work unless the log is paused."""
+        if self._interlock.stopped:
+            self._paused_ns = now_ns
+        self._searches.away = self._duty.paused and now_ns - self._paused_ns > PAUSE_GRACE_NS
+        if self._work.held or self._departing_ns is not None:
+            self._watch_duty(now_ns, outputs)
+        if not self._log_held():
+            self._carry_out(ticked, now_ns, outputs)
+
+    def _watch_duty(self, now_ns: int, outputs: list[Output]) -> None:
+        """Stop running tasks if the duty is about to expire, even while the log is paused."""
+        self._tell_handed_back(now_ns, outputs)
+        if now_ns >= self._duty.until_ns - self._settings.stop_ns:
+            self._work.stop_all('its duty could not be renewed in time', outputs, begun=True)
+
+    def _carry_out(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Run the due work and send pending messages."""
+        told_ns = self._worker_told_ns
+        heard = told_ns is not None and now_ns - told_ns <= self._settings.silence_ns
+        if not heard:
+            # The worker cannot confirm that it has stopped, so the duty must be left to expire.
+            self._worker = None
+        self._duty.keep(heard, self._worker is not None, self._work.held.values(), now_ns)
+        self._work.report(now_ns)
+        self._work.begin_next(self._worker, now_ns, outputs)
+        self._work.renew(self._task_clock_s(now_ns), now_ns, outputs)
+        if ticked:
+            self._see_who_is_there(now_ns)
+            self._reports.look_at_settings(outputs)
+        self._bid(now_ns, outputs)
+        for send in self.bidder.take_sends():
+            self._send(send.message, send.to)
+        free = not self._work.held and not self._duty.leaving and not self._searches.busy
+        worker = self._worker if free else None
+        if now_ns < self._duty.until_ns - self._settings.stop_ns:
+            self._late.claim(now_ns)
+        self._claims.step(worker, self._duty.until_ns, self._task_clock_s(now_ns), now_ns)
+
+    def _send(self, message: Message, to: tuple[str, ...]) -> None:
+        """Broadcast this robot's bids; send hashes and other robots' bids as gossip."""
+        own = self._config.robot
+        if isinstance(message, BidsHash):
+            self._sender.gossip_later(message)
+        elif not to and isinstance(message, Bids) and message.statements[0].robot != own:
+            self._sender.gossip(message)
+        else:
+            self._sender.offer(message, to)
+
+    def _tell_handed_back(self, now_ns: int, outputs: list[Output]) -> None:
+        if self._departing_ns is None or self._handed_back:
+            return
+        late = now_ns - self._departing_ns >= self._settings.leave_ns
+        if late or not self._duty.leaving:
+            outputs.append(DrainResponse(done=not self._duty.leaving))
+            self._handed_back = True
+
+    # -- bidding ----------------------------------------------------------------------------------
+
+    def _see_who_is_there(self, now_ns: int) -> None:
+        """Count only the bids of robots that are alive and on duty."""
+        alive = set(self._log_members.among(self._members.alive(now_ns)))
+        duties = self._state.tasks.duties
+        known = [statement.robot for statement in self.bidder.board.statements]
+        absent = frozenset([name for name in known if name not in alive or name not in duties])
+        if absent != self.bidder.absent:
+            self.bidder.set_absent(absent)
+
+    def _bid(self, now_ns: int, outputs: list[Output]) -> None:
+        ended, new = self._searches.changes()
+        self.bidder.drop_tasks(ended)
+        self.bidder.add_tasks(new)
+        self._searches.on_duty = self._worker is not None
+        to_do = [mine for mine in self._work.held.values() if not mine.former]
+        worker = worker_to_come(self._worker, to_do, now_ns)
+        if self._searches.holder:
+            # A mission holds the robot for an unknown time.
+            worker = None
+        if worker != self.bidder.worker:
+            self.bidder.set_worker(worker)
+        if self._settings.rebid_ns and now_ns >= self._rebid_at_ns:
+            self._rebid_at_ns = now_ns + self._settings.rebid_ns
+            self.bidder.rebid()
+        try:
+            self.bidder.step(self._task_clock_s(now_ns))
+            problem = ''
+        except ScoringError as error:
+            problem = str(error)
+        self._reports.scoring_failed(problem, outputs)
+        self._reports.look_at_bends(outputs)
+
+    def _task_clock_s(self, now_ns: int) -> float:
+        """Return the task clock: committed time plus the time elapsed since it advanced."""
+        period_ns = 2 * self._config.time_period_ns
+        since_ns = min(max(0, now_ns - self._time_seen_ns), period_ns)
+        return (self._time_ms * MILLISECOND + since_ns) / SECOND

@@ -1,0 +1,79 @@
+"""Tasks awarded to a robot, and its predicted state after completing them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+import math
+
+from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
+from swarm_consensus.features.tasks.protocol.operations import ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.runtime.config import SECOND
+
+
+@dataclass(slots=True)
+class HeldTask:
+    """
+    A task that the log has awarded to this robot.
+
+    :ivar going: whether the user's node was told to start.
+    :ivar stop_told: whether the user's node was told to stop.
+    :ivar stop_reason: reason for the stop request.
+    :ivar report: final report to submit; None until it is known.
+    :ivar said: whether a report for the task is in flight.
+    :ivar end_ns: estimated completion time, from distance and work; 0 if the task has not started.
+    :ivar former: earlier boot of this robot that was awarded the task; 0 for the current boot.
+    """
+
+    record: TaskRecord
+    going: bool = False
+    stop_told: bool = False
+    stop_reason: str = ''
+    report: tuple[ReportKind, str] | None = None
+    said: bool = False
+    started: bool = False
+    retry_ns: int = 0
+    end_ns: int = 0
+    former: int = 0
+
+
+def worker_to_come(worker: Worker | None, held: Iterable[HeldTask], now_ns: int) -> Worker | None:
+    """Return the predicted state of a robot after it completes all its held tasks."""
+    if worker is None:
+        return None
+    for mine in sorted(held, key=lambda each: each.record.award):
+        task = mine.record.task
+        left_s = max(0.0, (mine.end_ns - now_ns) / SECOND) if mine.end_ns else None
+        if left_s is None:
+            left_s = worker.free_in_s + needs_s(worker, mine.record)
+        way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(mine.record))
+        worker = Worker(
+            worker.robot,
+            task.x_m,
+            task.y_m,
+            task.z_m,
+            worker.speed_mps,
+            worker.rate,
+            worker.payload_kg,
+            worker.capabilities,
+            max(0.0, worker.range_m - way_m),
+            # Round up to whole seconds so that bids are not recomputed on every tick.
+            min(NUMBER_MAX, float(math.ceil(left_s))),
+        )
+    return worker
+
+
+def needs_s(worker: Worker, record: TaskRecord) -> float:
+    """Return a robot's travel plus work time for a task, from its current position."""
+    return way_s(worker, record) + record.task.work / worker.rate
+
+
+def way_s(worker: Worker, record: TaskRecord) -> float:
+    """Return a robot's travel time to a task from its current position."""
+    way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(record))
+    return way_m / worker.speed_mps
+
+
+def _place(record: TaskRecord) -> tuple[float, float, float]:
+    return record.task.x_m, record.task.y_m, record.task.z_m

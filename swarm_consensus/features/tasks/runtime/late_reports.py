@@ -1,0 +1,84 @@
+"""
+Late reports for tasks that the log no longer, or not yet, shows as held by this robot.
+
+A robot may finish a task but report too late, because it was disconnected or its consensus_node was
+down. If no other robot has been awarded the task, it need not be repeated: this robot claims it and
+reports the result.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.replicated import Outcome, ReplicatedState
+from swarm_consensus.features.tasks.messages import TaskEnded
+from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.proposals import Proposals
+
+REPORTS_MAX = 100
+# Delay before retrying an award that was not committed.
+RETRY_NS = SECOND // 4
+
+
+class LateReports:
+    """
+    Late task reports of one robot.
+
+    :param incarnation: boot of the robot.
+    """
+
+    def __init__(
+        self, robot: str, incarnation: int, state: ReplicatedState, proposals: Proposals
+    ) -> None:
+        self._robot = robot
+        self._incarnation = incarnation
+        self._state = state
+        self._proposals = proposals
+        # Latest report for each task.
+        self._reports: dict[str, TaskEnded] = {}
+        self._claim_at_ns = 0
+
+    def note(self, report: TaskEnded) -> None:
+        """Store a report, unless the task has ended."""
+        record = self._state.tasks.record(report.task)
+        if record is None or not record.status.ended:
+            self._reports.pop(report.task, None)
+            self._reports[report.task] = report
+            if len(self._reports) > REPORTS_MAX:
+                del self._reports[next(iter(self._reports))]
+
+    def drop(self, task: str) -> None:
+        """Forget a task that has ended."""
+        self._reports.pop(task, None)
+
+    def find(self, record: TaskRecord) -> tuple[ReportKind, str] | None:
+        """Return the stored outcome of a newly awarded task, or None if it must be run."""
+        report = self._reports.get(record.name)
+        if report is None or not (report.award == record.award or _done(report, record)):
+            return None
+        return report.kind, report.reason
+
+    def claim(self, now_ns: int) -> None:
+        """Claim an open task that this robot has already completed; call only while on duty."""
+        if not self._reports or now_ns < self._claim_at_ns:
+            return
+        live = self._state.tasks.live
+        for name, report in self._reports.items():
+            record = live.get(name)
+            if record is not None and record.status is TaskStatus.OPEN and _done(report, record):
+                self._claim_at_ns = now_ns + RETRY_NS
+                award = Award(name, record.revision, ((self._robot, self._incarnation),))
+                self._proposals.propose(TASKS, award, _nothing)
+                return
+
+
+def _done(report: TaskEnded, record: TaskRecord) -> bool:
+    """Return whether a report from an earlier award shows that the whole task is done."""
+    # Award numbers are log indexes; this rules out an earlier task with the same name.
+    same = record.added_index < report.award
+    return same and report.kind is ReportKind.DONE and record.task.robots == 1
+
+
+def _nothing(outcome: Outcome | None) -> None:
+    """Ignore the outcome; the book shows who holds the task."""

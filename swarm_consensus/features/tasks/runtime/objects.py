@@ -1,0 +1,143 @@
+"""
+Tasks attached to map objects: they start at the object's position and follow it.
+
+Each robot knows the object positions from its map. The leader proposes to move the tasks whose
+object has moved, and to cancel those whose object is gone.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import math
+
+from swarm_consensus.decision.replicated import Outcome
+from swarm_consensus.features.tasks.object_messages import (
+    ObjectPlace,
+    ObjectPlacesUpdate,
+    TaskAtObjectRequest,
+)
+from swarm_consensus.features.tasks.protocol.objects import tasks_at_objects
+from swarm_consensus.features.tasks.protocol.operations import (
+    MOVES_MAX,
+    CancelTask,
+    MoveTasks,
+    TaskMove,
+)
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
+from swarm_consensus.protocols.raft.status import Role
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import Feature, ticks_until
+
+# Minimum displacement that moves a task, since every move makes the robots rebid.
+MOVED_M = 0.25
+LOOK_NS = SECOND
+# Grace period, since an object may be missing from the map briefly.
+GONE_NS = 5 * SECOND
+# Maximum number of known ids listed in the error for an unknown id.
+NAMED_MAX = 5
+
+
+class TaskObjectFeature(Feature):
+    """Runtime feature for tasks attached to objects."""
+
+    requests = (ObjectPlacesUpdate, TaskAtObjectRequest)
+
+    @classmethod
+    def is_wanted(cls, core: Core) -> bool:
+        """Return whether this robot has an object map."""
+        return core.config.objects
+
+    def __init__(self, core: Core) -> None:
+        self._config = core.config
+        self._state = core.state
+        self._raft = core.raft
+        self._proposals = core.proposals
+        self._objects: tuple[ObjectPlace, ...] = ()
+        # Object positions by current and former id.
+        self._places: dict[str, ObjectPlace] = {}
+        # When this robot last knew the position of each task's object.
+        self._known_ns: dict[str, int] = {}
+        self._look_at_ns = 0
+        self._moving = False
+
+    def handle(
+        self, request: ObjectPlacesUpdate | TaskAtObjectRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process an update of object positions, or a request for a task at an object."""
+        if isinstance(request, ObjectPlacesUpdate):
+            self._objects = request.objects
+            self._places = {name: each for each in request.objects for name in each.aliases}
+            self._places |= {each.id: each for each in request.objects}
+        else:
+            self._add(request, now_ns, outputs)
+
+    def _add(self, request: TaskAtObjectRequest, now_ns: int, outputs: list[Output]) -> None:
+        operation, refusal_reason = request.operation, ''
+        asked, add = operation.object, operation.add
+        place = self._places.get(asked)
+        if place is not None:
+            task = replace(add.task, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
+            operation = replace(operation, add=replace(add, task=task), object=place.id)
+        elif not request.request_id or self._state.outcome(request.request_id) is None:
+            refusal_reason = self._missing(asked)
+        size, size_max = len(operation.data), self._config.value_bytes_max
+        if size > size_max:
+            refusal_reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
+        if place is not None and place.id != asked:
+            text = f"'{asked}' is {place.id} now, and task '{add.task.task}' is at that"
+            outputs.append(Notice(text))
+        request = replace(request, operation=operation)
+        self._proposals.request(TASKS_AT_OBJECTS, request, now_ns, outputs, refusal_reason)
+
+    def _missing(self, name: str) -> str:
+        known = [each.id for each in self._objects[:NAMED_MAX]]
+        if not known:
+            return f"there is no '{name}': the map of objects is empty"
+        more = ' and others' if len(self._objects) > NAMED_MAX else ''
+        return f"there is no '{name}' in the map of objects, but {', '.join(known)}{more}"
+
+    # -- effects -----------------------------------------------------------------------------------
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until the next position check."""
+        return ticks_until(self._look_at_ns, now_ns, self._config.tick_ns)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Move tasks to follow their objects."""
+        if now_ns < self._look_at_ns:
+            return
+        self._look_at_ns = now_ns + LOOK_NS
+        leads = self._raft.role is Role.LEADER
+        moves, known_ns = [], {}
+        for record, name in tasks_at_objects(self._state.tasks, self._state.keyvalue):
+            place = self._places.get(name)
+            if place is not None:
+                known_ns[record.name] = now_ns
+                if place.id != name or _apart_m(record, place) > MOVED_M:
+                    moves.append(TaskMove(record.name, place.id, place.x_m, place.y_m, place.z_m))
+            elif record.name in self._known_ns:
+                known_ns[record.name] = self._known_ns[record.name]
+                if leads and now_ns - known_ns[record.name] >= GONE_NS:
+                    self._end(record, name)
+        self._known_ns = known_ns
+        if leads and moves and not self._moving:
+            self._moving = True
+            operation = MoveTasks(tuple(moves[:MOVES_MAX]))
+            self._proposals.propose(TASKS_AT_OBJECTS, operation, self._moved)
+
+    def _moved(self, outcome: Outcome | None) -> None:
+        self._moving = False
+
+    def _end(self, record: TaskRecord, name: str) -> None:
+        """Cancel an open task whose object is gone; a holder may have removed the object itself."""
+        if record.status is TaskStatus.OPEN:
+            cancel = CancelTask(record.name, f'{name} is not in the map of objects any more')
+            self._proposals.propose(TASKS, cancel, lambda outcome: None)
+
+
+def _apart_m(record: TaskRecord, place: ObjectPlace) -> float:
+    task = record.task
+    return math.dist((task.x_m, task.y_m, task.z_m), (place.x_m, place.y_m, place.z_m))

@@ -1,0 +1,107 @@
+"""Reports task allocation problems in plain language, each one once."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
+from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend
+from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring, UserPathScoring
+from swarm_consensus.features.tasks.protocol.allocation.terms import Difference
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.runtime.events import Notice, Output
+
+# Maximum number of missing capabilities to report.
+MISSING_MAX = 64
+
+
+class TaskReports:
+    """
+    Reports problems with the bids of a robot and its peers.
+
+    :param bidder: the bidding protocol.
+    :param scoring: scoring used for this robot's bids.
+    """
+
+    def __init__(self, bidder: Bidder, scoring: Scoring) -> None:
+        self._bidder = bidder
+        self._scoring = scoring.settings()['scoring']
+        # Warn only for user scorings; this behaviour is expected from the built-in rules.
+        self._users = isinstance(scoring, UserPathScoring)
+        self._told_kinds: set[tuple[str, ...]] = set()
+        self._told_missing: set[str] = set()
+        # Current problems, by topic.
+        self._standing: dict[str, str] = {}
+
+    @property
+    def problems(self) -> tuple[str, ...]:
+        """Return the current problems, for diagnostics."""
+        return tuple([text for _, text in sorted(self._standing.items())])
+
+    def look_at_settings(self, outputs: list[Output]) -> None:
+        """Report the robots whose bidding settings differ from ours."""
+        differences = self._bidder.differences
+        for robot in sorted(differences):
+            self._note(f'settings {robot}', _difference(robot, differences[robot]), outputs)
+        for about in [about for about in self._standing if about.startswith('settings ')]:
+            robot = about.removeprefix('settings ')
+            if robot not in differences:
+                del self._standing[about]
+                outputs.append(Notice(f"'{robot}' bids for tasks by the settings of this robot"))
+
+    def scoring_failed(self, problem: str, outputs: list[Output]) -> None:
+        """Report that a user's scoring returned no number; '' clears the problem."""
+        if problem:
+            self._note('scoring', f'this robot bids for nothing: {problem}', outputs)
+        else:
+            self._standing.pop('scoring', None)
+
+    def look_at_bends(self, outputs: list[Output]) -> None:
+        """Report gains that do not diminish, once per kind of task."""
+        bends = self._bidder.bends
+        if len(bends) > len(self._told_kinds):
+            for kind in sorted(bends.keys() - self._told_kinds):
+                outputs.append(Notice(_bent(self._scoring, bends[kind]), warning=self._users))
+            self._told_kinds |= bends.keys()
+
+    def look_at_needs(self, tasks: Iterable[Task], worker: Worker, outputs: list[Output]) -> None:
+        """Report task requirements that this robot cannot meet, once per requirement."""
+        for task in tasks:
+            missing = [f"'{name}'" for name in task.capabilities if name not in worker.capabilities]
+            if task.payload_kg > worker.payload_kg:
+                missing.append(f'to carry {task.payload_kg:g} kg')
+            new = [name for name in missing if name not in self._told_missing]
+            if new and len(self._told_missing) < MISSING_MAX:
+                self._told_missing.update(new)
+                needs = ' and '.join(new)
+                text = f"task '{task.task}' needs {needs}, which this robot cannot do"
+                outputs.append(Notice(text))
+
+    def _note(self, about: str, text: str, outputs: list[Output]) -> None:
+        if self._standing.get(about) != text:
+            self._standing[about] = text
+            outputs.append(Notice(text, warning=True))
+
+
+def _bent(scoring: str, bend: Bend) -> str:
+    needed = ', '.join(bend.task.capabilities)
+    kind = f'tasks that need {needed}' if needed else 'tasks that need nothing special'
+    return (
+        f"gains do not diminish by the scoring '{scoring}': task '{bend.task.task}' gains "
+        f'{bend.gain:g} once others were taken, and one that was taken before gains {bend.bid:g}. '
+        f'Its bid is bent back to {bend.bid:g}; who does what is then no longer sure to be worth '
+        f'half of the best. Told once of {kind}; /diagnostics counts on'
+    )
+
+
+def _difference(robot: str, differences: Sequence[Difference]) -> str:
+    # A setting that only one side has follows from a shared one, such as a different scoring.
+    of_both = [each for each in differences if None not in each] or differences
+    told = [
+        f'tasks_{name} is {theirs or "not used"} there and {own or "not used"} here'
+        for name, theirs, own in of_both
+    ]
+    return (
+        f"'{robot}' bids for tasks by other settings than this robot: {'; '.join(told)}. Who does "
+        'what is found out well only where all robots have the same'
+    )

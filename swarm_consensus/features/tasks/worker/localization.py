@@ -1,0 +1,125 @@
+"""Robot localization from /tf and /tf_static."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+import math
+from typing import Any
+
+from rclpy.callback_groups import CallbackGroup
+from rclpy.node import Node
+from rclpy.qos import QoSProfile
+
+from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
+from swarm_consensus.nodes.transform_topics import feed_transforms
+from swarm_consensus.perception.errors import PerceptionError, Problems
+from swarm_consensus.perception.transforms import BASE_FRAMES, TransformBuffer
+from swarm_consensus.protocols.values import value
+
+
+@value
+class RobotLocation:
+    """
+    The pose of a robot in the map frame.
+
+    :param stamp_ns: None if all transforms are static, so neither motion nor rest can be detected.
+    :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
+    """
+
+    stamp_ns: int | None
+    x_m: float
+    y_m: float
+    yaw: float
+    smooth: tuple[float, float, float]
+
+
+class RobotLocator:
+    """
+    Tracker of one robot's pose.
+
+    :param robot: name of the robot.
+    :param map_frame: frame of the task positions.
+    :param base_frame: base frame of the robot; '' detects it automatically.
+    :param age_ns: maximum age of a usable transform.
+    """
+
+    def __init__(
+        self,
+        node: Node,
+        group: CallbackGroup,
+        robot: str,
+        map_frame: str,
+        base_frame: str,
+        age_ns: int,
+    ) -> None:
+        self._node = node
+        self._map = map_frame.lstrip('/')
+        names = (f'{robot}/{name}' for name in BASE_FRAMES)
+        self._bases = (base_frame.lstrip('/'),) if base_frame else (*names, *BASE_FRAMES)
+        self._age_ns = age_ns
+        # The newest stamp, and when it was first seen.
+        self._stamp_ns = self._seen_ns = 0
+        self._problems = Problems()
+        self._buffer = TransformBuffer()
+        self._subscriptions: list[Any] = []
+
+        def subscribe(
+            kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
+        ) -> None:
+            self._subscriptions.append(
+                node.create_subscription(kind, topic, callback, qos, callback_group=group, raw=True)
+            )
+
+        feed_transforms(
+            self._buffer, subscribe, self._problems, lambda _: None, resolve=node.resolve_topic_name
+        )
+
+    def find(self) -> RobotLocation | str:
+        """Return the robot's pose, or the reason why it is unknown."""
+        chains = [self._buffer.above(base) for base in self._bases]
+        chain = next((chain for chain in chains if self._map in chain), None)
+        if chain is None:
+            return '; '.join([self._missing(chains), *self._problems.reasons.values()])
+        frames = chain[: chain.index(self._map)]
+        now_ns = self._node.get_clock().now().nanoseconds
+        newest_ns = self._buffer.newest_ns(frames)
+        stamp_ns = now_ns if newest_ns is None else newest_ns
+        if newest_ns == 0:
+            return f'a transform from {frames[0]} to {self._map} has no stamp'
+        if stamp_ns != self._stamp_ns:
+            self._stamp_ns, self._seen_ns = stamp_ns, now_ns
+        # A timestamp from a clock that runs ahead must also age.
+        age_ns = now_ns - min(stamp_ns, self._seen_ns)
+        if age_ns > self._age_ns:
+            age_s = age_ns / 1e9
+            return f'the newest transform from {frames[0]} to {self._map} is {age_s:.1f} s old'
+        try:
+            x_m, y_m, yaw = self._pose(self._map, frames[0], stamp_ns)
+            smooth = self._pose(frames[-1], frames[0], stamp_ns)
+        except PerceptionError as error:
+            return str(error)
+        if max(abs(x_m), abs(y_m)) > NUMBER_MAX:
+            return f'the position {x_m:g}, {y_m:g} in {self._map} is beyond {NUMBER_MAX:g} m'
+        if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
+            # Ignore odometry that is missing, static or left at the identity.
+            smooth = x_m, y_m, yaw
+        return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
+
+    def _pose(self, target: str, source: str, stamp_ns: int) -> tuple[float, float, float]:
+        found = self._buffer.lookup(target, source, stamp_ns)
+        yaw = math.atan2(found.rotation[1, 0], found.rotation[0, 0])
+        return float(found.translation[0]), float(found.translation[1]), yaw
+
+    def _missing(self, chains: list[list[str]]) -> str:
+        known = next((chain for chain in chains if len(chain) > 1), None)
+        if known is None:
+            return f'nobody publishes where one of the frames {", ".join(self._bases)} is'
+        return (
+            f'nobody publishes where {known[-1]} is in {self._map}: does a localization run, and '
+            'has it an initial pose?'
+        )
+
+    def destroy(self) -> None:
+        """Destroy the subscriptions."""
+        while self._subscriptions:
+            self._node.destroy_subscription(self._subscriptions.pop())

@@ -1,0 +1,63 @@
+"""
+Validates the parameters of nav_worker, for the node and for `swarm check`. Needs no ROS.
+
+A rule that keeps the node from starting belongs here. Errors are ValueError, with what to change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+import importlib
+from importlib.util import find_spec
+from typing import Any
+
+from swarm_consensus.composition.topic_names import validate_topic
+from swarm_consensus.features.tasks.worker.works import (
+    ARGUMENTS,
+    CallKind,
+    Work,
+    filled,
+    works_from,
+)
+from swarm_consensus.nodes.message_fields import fill
+
+# Arguments of the right types, to try the fields before there is a task.
+_SAMPLE = dict.fromkeys(ARGUMENTS, 1.0) | {'task': '', 'group': '', 'order': 1, 'data': ''}
+
+
+def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
+    """Return the works. Their types and fields are checked only where ROS is installed."""
+    if values['battery_charged'] < values['battery_reserve']:
+        raise ValueError('battery_charged is below battery_reserve: make it higher')
+    try:
+        works = works_from(values['works'])
+    except ValueError as error:
+        raise ValueError(f'works: {error}') from None
+    for work in works:
+        place = f"works: '{work.capability}'"
+        validate_topic(place, work.name)
+        if find_spec('rclpy') is not None:
+            try:
+                message_of(work, _SAMPLE)
+            except ValueError as error:
+                raise ValueError(f'{place}: {error}') from None
+    return works
+
+
+def message_of(work: Work, arguments: Mapping[str, Any]) -> Any:
+    """Return the goal, request or message of a work, filled with the arguments of a task."""
+    kind = type_of(work)
+    form = {CallKind.ACTION: 'Goal', CallKind.SERVICE: 'Request'}.get(work.way)
+    message = (getattr(kind, form) if form else kind)()
+    fill(message, filled(work.fields, arguments))
+    return message
+
+
+def type_of(work: Work) -> Any:
+    """Return the action, service or message type of a work."""
+    # The directory of the types is also the name of their Python module.
+    try:
+        return getattr(importlib.import_module(f'{work.package}.{work.way.value}'), work.type)
+    except (ImportError, AttributeError) as error:
+        name = f'{work.package}/{work.way.value}/{work.type}'
+        raise ValueError(f'there is no type {name}: {error}') from None

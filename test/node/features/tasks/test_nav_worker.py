@@ -1,0 +1,289 @@
+"""nav_worker in one process with a robot that rolls, a navigator, and orders; over real DDS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+import math
+from typing import Any
+
+from action_msgs.msg import GoalStatus, GoalStatusArray
+from diagnostic_msgs.msg import DiagnosticArray
+from nav2_msgs.action import NavigateToPose
+import pytest
+from rclpy.action import ActionClient
+from rclpy.parameter import Parameter
+from sensor_msgs.msg import BatteryState
+from std_msgs.msg import String
+from std_srvs.srv import Trigger
+from swarm_testing.nav_robot import Body, FaultyNavigator, Orders
+from swarm_testing.node_probe import NodeProbe
+
+from swarm_consensus.features.tasks.node.convert import is_pause
+from swarm_consensus.features.tasks.worker.nav_worker import STOP, TAKEN_OVER, NavWorker
+from swarm_consensus.msg import StopState
+from swarm_consensus.srv import ReportTask
+
+DONE, FAILED, STOPPED = (
+    ReportTask.Request.DONE,
+    ReportTask.Request.FAILED,
+    ReportTask.Request.STOPPED,
+)
+PARAMETERS: dict[str, Any] = {
+    'works': [
+        'grip=service:grip:std_srvs/srv/Trigger',
+        'say=topic:said:std_msgs/msg/String {data: "$x: $data"}',
+    ],
+    'failure_pause': 0.1,
+}
+# On a busy machine a navigator that died would be taken for one that hangs.
+STUCK_S, PATIENT_S = 10.0, 120.0
+
+
+class Scene:
+    """A robot with its worker."""
+
+    def __init__(self, probe: NodeProbe, stuck_s: float) -> None:
+        self.probe = probe
+        self.parameters = {**PARAMETERS, 'stuck_timeout': stuck_s}
+        self.body = Body(probe.node, 'robot_1')
+        self.navigator = FaultyNavigator(probe.node, self.body)
+        self.orders = Orders(probe.node, self.body)
+        self.grips: list[float] = []
+        self.grip_fails = False
+        probe.node.create_service(Trigger, 'grip', self._grip)
+        self.worker = self.start()
+
+    def start(self) -> NavWorker:
+        """Start a worker."""
+        worker = NavWorker(
+            namespace=self.probe.node.get_namespace(),
+            context=self.probe.context,
+            parameter_overrides=[Parameter(name, value=v) for name, v in self.parameters.items()],
+        )
+        self.probe.add(worker)
+        worker.start()
+        return worker
+
+    def _grip(self, request: Any, response: Trigger.Response) -> Trigger.Response:
+        self.grips.append(self.body.x_m)
+        response.success, response.message = not self.grip_fails, 'nothing to grip'
+        return response
+
+    def carried_out(self, name: str, x_m: float, **fields: Any) -> tuple[int, str]:
+        """Have a task carried out; returns what was reported."""
+        self.probe.wait_for(lambda: self.orders.on_duty)
+        self.orders.give(name, x_m, **fields)
+        self.probe.wait_for(lambda: self.orders.free)
+        task, kind, reason = self.orders.reports[-1]
+        assert task == name
+        return kind, reason
+
+
+@pytest.fixture
+def scene(ros_environment: dict[str, str], request: pytest.FixtureRequest) -> Iterator[Scene]:
+    hangs = 'hangs' in request.node.name
+    with NodeProbe('/robot_1') as probe:
+        scene = Scene(probe, STUCK_S if hangs else PATIENT_S)
+        yield scene
+        probe.wait_for(scene.worker.leave())
+        scene.worker.end()
+        scene.worker.destroy_node()
+
+
+def test_a_task_is_done_at_its_place_and_handed_back_on_stop(scene: Scene) -> None:
+    assert scene.carried_out('t1', 2.0, capabilities=['grip']) == (DONE, '')
+    assert scene.grips == [pytest.approx(2.0)]
+    state = scene.orders.states[-1]
+    assert (state.capabilities, state.speed) == (['grip', 'say'], 0.5)
+    scene.grip_fails = True
+    kind, reason = scene.carried_out('t2', 2.0, capabilities=['grip'])
+    assert (kind, reason) == (FAILED, "the service 'grip' has given up: nothing to grip")
+    # Far away: it is told to stop on its way, and has stopped when it says so.
+    scene.probe.turn(2 * PARAMETERS['failure_pause'])
+    scene.orders.give('t3', 200.0)
+    scene.probe.wait_for(lambda: scene.body.x_m > 4.0)
+    scene.orders.stop('enough')
+    scene.probe.wait_for(lambda: scene.orders.free)
+    assert scene.orders.reports[-1] == ('t3', STOPPED, 'enough')
+    x_m = scene.orders.ended_at[-1][0]
+    scene.probe.turn(0.3)
+    assert scene.body.x_m == x_m < 100.0
+
+
+def test_a_robot_follows_a_task_that_moves_and_works_where_it_ends(scene: Scene) -> None:
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 40.0, capabilities=['grip'])
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    # Not worth another goal.
+    scene.orders.move(40.2)
+    scene.probe.turn(0.5)
+    assert len(scene.navigator.goals) == 1
+    scene.orders.move(8.0)
+    scene.probe.wait_for(lambda: scene.orders.free)
+    assert scene.orders.reports == [('t', DONE, '')]
+    assert [x for x, _ in scene.navigator.goals] == [40.0, 8.0]
+    assert scene.grips == [pytest.approx(8.0)]
+
+
+def test_a_topic_gets_the_data_of_the_task_and_the_work_takes_its_time(scene: Scene) -> None:
+    said = scene.probe.collect(String, 'said')
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('order_7', 1.0, capabilities=['say'], work=1.0)
+    scene.probe.wait_for(lambda: said)
+    assert said[0].data == '1.0: order_7'
+    scene.probe.turn(0.5)
+    assert not scene.orders.free
+    scene.probe.wait_for(lambda: scene.orders.free)
+    assert scene.orders.reports == [('order_7', DONE, '')]
+
+
+def test_a_stop_of_all_robots_hands_the_task_back(scene: Scene) -> None:
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    stop = scene.probe.publisher(StopState, 'stop_state', STOP)
+    scene.probe.wait_for_subscriber(stop)
+    scene.orders.give('t', 200.0)
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    stop.publish(StopState(held=True, reason='stopped by robot_2'))
+    scene.probe.wait_for(lambda: scene.orders.free)
+    assert scene.orders.reports == [('t', STOPPED, 'it must not move: stopped by robot_2')]
+    assert scene.body.aim is None
+    scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert is_pause(scene.orders.states[-1])
+    stop.publish(StopState(held=False))
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+
+
+def test_a_person_who_drives_the_robot_is_left_alone(scene: Scene) -> None:
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 4000.0)
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    person = ActionClient(scene.probe.node, NavigateToPose, 'navigate_to_pose')
+    scene.probe.wait_for(person.server_is_ready)
+    goal = NavigateToPose.Goal()
+    goal.pose.pose.position.x = -4000.0
+    sent = person.send_goal_async(goal)
+    scene.probe.wait_for(lambda: scene.orders.free and sent.done())
+    # Nav2 has given the first goal up, which does not count against the task.
+    told = 'the navigator was told by somebody else to stop'
+    assert scene.orders.reports == [('t', STOPPED, told)]
+    scene.probe.turn(2 * PARAMETERS['failure_pause'])
+    assert scene.carried_out('t', 5.0) == (STOPPED, TAKEN_OVER)
+    assert scene.navigator.goals[1:] == [(-4000.0, 0.0)]
+    sent.result().cancel_goal_async()
+    while scene.carried_out('t', scene.body.x_m) != (DONE, ''):
+        pass
+    person.destroy()
+
+
+def test_a_battery_state_that_was_latched_before_the_start_counts(scene: Scene) -> None:
+    scene.worker.trigger_deactivate()
+    scene.worker.trigger_cleanup()
+    scene.probe.publisher(BatteryState, 'battery_state', STOP).publish(BatteryState(percentage=0.1))
+    diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
+    scene.worker.start()
+    scene.probe.wait_for(lambda: any('battery' in d.status[0].message for d in diagnostics))
+
+
+def test_a_robot_takes_tasks_only_where_it_is_located_and_charged(scene: Scene) -> None:
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    battery = scene.probe.publisher(BatteryState, 'battery_state')
+    scene.probe.wait_for_subscriber(battery)
+    battery.publish(BatteryState(percentage=0.1))
+    scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert not is_pause(scene.orders.states[-1])
+    battery.publish(BatteryState(percentage=0.9))
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.body.located = False
+    scene.probe.wait_for(lambda: not scene.orders.on_duty)
+    assert is_pause(scene.orders.states[-1])
+    scene.body.located = True
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    assert math.isclose(scene.orders.states[-1].x, scene.body.x_m)
+
+
+@pytest.mark.parametrize(
+    ('fault', 'kind', 'reason'),
+    [
+        ('rejects', STOPPED, 'has rejected the goal'),
+        ('aborts', FAILED, 'has given up: no path was found (error_code 9000)'),
+        ('lies', FAILED, 'has ended 5.0 m from the place'),
+        ('dead', STOPPED, 'is gone'),
+        ('hangs', FAILED, 'has not moved for 10 s'),
+    ],
+)
+def test_a_task_is_done_once_whatever_the_navigator_does_first(
+    scene: Scene, fault: str, kind: int, reason: str
+) -> None:
+    """No work is done on a way that failed, and the robot takes tasks again when it can drive."""
+    scene.navigator.faults.append(fault)
+    said = scene.carried_out('t', 5.0, capabilities=['grip'])
+    assert said[0] == kind and reason in said[1], said
+    assert scene.grips == []
+    if fault in ('dead', 'hangs'):
+        scene.probe.wait_for(lambda: not scene.orders.on_duty)
+        # What hangs ends only when somebody restarts it.
+        scene.probe.turn(1.5)
+        assert not scene.orders.on_duty
+        scene.navigator.die()
+        scene.navigator.serve()
+    while said[0] != DONE:
+        assert scene.grips == []
+        # As the swarm does: it is open again.
+        said = scene.carried_out('t', 5.0, capabilities=['grip'])
+    assert scene.grips == [pytest.approx(5.0)]
+
+
+def test_a_robot_has_stopped_when_it_stands_whatever_its_navigator_says(scene: Scene) -> None:
+    scene.navigator.faults.append('deaf')
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 12.0, capabilities=['grip'])
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    scene.orders.stop()
+    scene.probe.wait_for(lambda: scene.orders.free)
+    assert scene.orders.reports == [('t', STOPPED, 'it was cancelled')]
+    assert scene.orders.ended_at == [(12.0, 0.0)] and scene.grips == []
+    scene.probe.wait_for(lambda: not scene.orders.on_duty)
+
+
+def test_a_new_worker_stops_what_a_killed_one_has_begun(scene: Scene) -> None:
+    """Before it takes tasks: another robot may have the one that was under way."""
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 200.0)
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    # Nothing of it runs any more, as after kill -9, and its navigator drives on.
+    scene.probe.remove(scene.worker)
+    # What it said last is still on its way.
+    scene.probe.turn(1.0)
+    scene.orders.states.clear()
+    begun_m = scene.body.x_m
+    old, scene.worker = scene.worker, scene.start()
+    scene.probe.wait_for(lambda: scene.orders.states)
+    assert scene.body.aim is None and scene.body.x_m > begun_m
+    old.destroy_node()
+
+
+def test_a_fault_of_the_robot_hands_the_task_back_once_it_stands(scene: Scene) -> None:
+    diagnostics = scene.probe.collect(DiagnosticArray, '/diagnostics')
+    navigator = scene.worker._navigator
+    assert navigator is not None
+    scene.navigator.faults.append('blocked')
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 4000.0)
+    scene.probe.wait_for(lambda: navigator.recovered_ns)
+
+    def push() -> None:
+        scene.body.x_m += 0.2
+
+    pushing = scene.probe.node.create_timer(scene.body.period_s, push)
+    scene.probe.wait_for(lambda: scene.body.x_m > 2.0)
+    scene.navigator.give_up = True
+    scene.probe.wait_for(lambda: any('still moves' in str(each) for each in diagnostics))
+    assert not scene.orders.free
+    pushing.cancel()
+    scene.probe.wait_for(lambda: scene.orders.free)
+    ((_, kind, reason),) = scene.orders.reports
+    assert kind == STOPPED and 'START_OCCUPIED' in reason
+    # The other navigator of Nav2 is left alone, too.
+    other = scene.probe.publisher(GoalStatusArray, 'navigate_through_poses/_action/status', STOP)
+    other.publish(GoalStatusArray(status_list=[GoalStatus(status=GoalStatus.STATUS_EXECUTING)]))
+    scene.probe.wait_for(lambda: navigator.taken_over)

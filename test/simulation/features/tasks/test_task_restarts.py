@@ -1,0 +1,166 @@
+"""
+Robots whose consensus_node alone is killed, at each step of a task, and the programs that live on.
+
+Each task is done once, and ends as DONE. The programs do what docs/tasks.md asks of them.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from random import Random
+
+import pytest
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.tasks.messages import (
+    TaskChanged,
+    TaskEnded,
+    TaskGo,
+    TaskRenewal,
+    TaskRequest,
+    TaskStop,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.runtime.feature import TaskFeature
+from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.simulation.fuse import CrashPoint, Fuse
+from swarm_consensus.simulation.network import Faults
+from swarm_consensus.simulation.world import World
+
+ROBOTS = ('r1', 'r2', 'r3')
+# Kills: with the first frames after an award, the second ones, and so on.
+STEPS = 14
+LEFT_NS_MAX = 60 * SECOND
+
+
+class Program:
+    """
+    Carries out the tasks of one robot, in a process of its own.
+
+    :param done: by task, how often anybody was through with it.
+    :ivar task: that it is at; '': none.
+    """
+
+    def __init__(self, world: World, robot: str, done: Counter[str], random: Random) -> None:
+        self._world = world
+        self._robot = robot
+        self._done = done
+        self._random = random
+        self.task = ''
+        self._award = 0
+        self._until_ns = 0
+        self._ended: dict[int, TaskEnded] = {}
+        self._untaken: dict[int, TaskEnded] = {}
+
+    def hear(self, output: Output) -> None:
+        """Do what the robot is told."""
+        now_ns = self._world.now_ns
+        if isinstance(output, TaskGo):
+            self.task, self._award = output.record.name, output.record.award
+            award = self._award
+            ends_ns = now_ns + self._random.randint(0, SECOND // 4)
+            self._world.at(ends_ns, lambda: self._end(award, ReportKind.DONE))
+        elif isinstance(output, TaskRenewal):
+            self._until_ns = now_ns + output.valid_ns
+        elif isinstance(output, TaskStop):
+            award = output.award
+            if award != self._award:
+                known = self._ended.get(award)
+                self._untaken[award] = known or TaskEnded(output.task, award, ReportKind.STOPPED)
+            # It takes its time to stop, and may be through with the task before.
+            stops_ns = now_ns + self._random.randint(0, SECOND // 5)
+            self._world.at(stops_ns, lambda: self._end(award, ReportKind.STOPPED))
+
+    def _end(self, award: int, kind: ReportKind) -> None:
+        if award == self._award:
+            self._done[self.task] += kind is ReportKind.DONE
+            self._ended[award] = self._untaken[award] = TaskEnded(self.task, award, kind)
+            self.task, self._award = '', 0
+            self.tell()
+
+    def tell(self) -> None:
+        """Say what the robot does not know, and where it is."""
+        if self.task and self._world.now_ns > self._until_ns - SECOND:
+            self._end(self._award, ReportKind.STOPPED)
+        if self._world.up(self._robot):
+            self._world.put(self._robot, WorkerUpdate(Worker(self._robot, 0.0, 0.0)))
+            # Taken, and maybe lost at once.
+            while self._untaken and self._world.up(self._robot):
+                self._world.put(self._robot, self._untaken.popitem()[1])
+
+
+def play(seed: int) -> int:
+    """
+    Have a task done for each step; returns how many robots were killed when it was done already.
+
+    :raises AssertionError: a task was with two robots, was done twice, or was not done.
+    """
+    random = Random(f'{seed}/restarts')
+    faults = Faults(random.choice((0.0, 0.2)), delay_max_ns=20 * MILLISECOND)
+    configs = [RuntimeConfig('zoo', robot, ROBOTS, (), name_probe_ns=0) for robot in ROBOTS]
+    done: Counter[str] = Counter()
+    stands: dict[str, TaskStatus] = {}
+    armed: set[str] = set()
+    late = 0
+
+    def hear(now_ns: int, robot: str, output: Output) -> None:
+        if isinstance(output, TaskChanged):
+            record = output.record
+            stands[record.name] = record.status
+            if record.status is TaskStatus.AWARDED and record.name not in armed:
+                armed.add(record.name)
+                world.arm(record.holders[0], Fuse(CrashPoint.BEFORE_SEND, len(armed)))
+        elif isinstance(output, TaskGo):
+            at_it = [name for name, each in programs.items() if each.task == output.record.name]
+            assert not at_it, f'{robot} begins what {at_it} is at'
+        programs[robot].hear(output)
+
+    world = World(seed, configs, faults, hear, overhear=False)
+    programs = {robot: Program(world, robot, done, random) for robot in ROBOTS}
+
+    def run() -> None:
+        for program in programs.values():
+            program.tell()
+        world.run(world.now_ns + SECOND // 4)
+
+    while world.now_ns < 3 * SECOND:
+        run()
+    for number in range(STEPS):
+        name = f't{number}'
+        world.put(ROBOTS[number % 3], TaskRequest(1, AddTask(Task(name, 0, 0)), name, 9 * SECOND))
+        until_ns = world.now_ns + LEFT_NS_MAX
+        while not (name in stands and stands[name].ended):
+            assert world.now_ns < until_ns, f'{name} has not ended'
+            run()
+            for robot in ROBOTS:
+                if not world.up(robot):
+                    late += done[name]
+                    # Sooner than its duty ends.
+                    for _ in range(random.randint(0, 8)):
+                        run()
+                    world.start(robot)
+        for robot in ROBOTS:
+            world.arm(robot, None)
+        assert (stands[name], done[name]) == (TaskStatus.DONE, 1), f'{name}: {stands[name]}'
+    return late
+
+
+@seeds(4)
+def test_a_task_is_done_once_at_whichever_step_its_consensus_node_is_killed(seed: int) -> None:
+    play(seed)
+
+
+def test_a_robot_that_forgets_what_its_earlier_boot_had_is_found_out(monkeypatch) -> None:
+    """There are kills between the work and the commit of its report."""
+    assert play(1) > 0
+
+    def holds(self: TaskFeature, record: TaskRecord) -> bool:
+        return (self._config.robot, self._incarnation) in record.robots and bool(record.holders)
+
+    monkeypatch.setattr(TaskFeature, '_holds', holds)
+    with pytest.raises(AssertionError, match=r'^t\d+: |begins what'):
+        play(1)

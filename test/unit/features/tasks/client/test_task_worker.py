@@ -1,0 +1,443 @@
+"""A robot's worker: what it does on each order, and what it reports; the robot is played."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable
+import time
+from typing import Any
+
+import pytest
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, TaskEnd
+from swarm_consensus.client.loops import AsyncioLoop
+from swarm_consensus.features.keyvalue.protocol.operations import Item
+from swarm_consensus.features.tasks.client import worker as task_worker
+from swarm_consensus.features.tasks.client.worker import ReportAnswer, TaskWorker
+from swarm_consensus.msg import Task, TaskOrder, WorkerState
+from swarm_consensus.srv import ReportTask
+
+DONE, FAILED, STOPPED = (
+    ReportTask.Request.DONE,
+    ReportTask.Request.FAILED,
+    ReportTask.Request.STOPPED,
+)
+GO, STOP = TaskOrder.GO, TaskOrder.STOP
+
+
+class Robot:
+    """The robot as its worker sees it; `untaken` reports are refused first."""
+
+    def __init__(self) -> None:
+        self.told: list[bool] = []
+        self.reports: list[tuple[str, int, int, str]] = []
+        self.untaken = 0
+        self.unanswered = 0
+        self.deaf_to_the_end = False
+        self.stop_s: float | None = None
+        self.asked = asyncio.Event()
+        self._queue: asyncio.Queue[TaskOrder] = asyncio.Queue()
+
+    def order(
+        self, order: int, award: int, valid: float = 60.0, reason: str = '', x: float = 3.0
+    ) -> None:
+        task = Task(task=f't{award}', x=x)
+        message = TaskOrder(order=order, award=award, task=task, valid=valid, reason=reason)
+        self._queue.put_nowait(message)
+
+    async def _orders(self) -> AsyncIterator[TaskOrder]:
+        while True:
+            yield await self._queue.get()
+
+    async def _tell(self, state: WorkerState) -> None:
+        self.told.append(state.on_duty)
+        if self.deaf_to_the_end and not state.on_duty:
+            await asyncio.sleep(60)
+
+    async def _stop_time(self) -> float | None:
+        self.asked.set()
+        return self.stop_s
+
+    async def _report(self, task: str, award: int, kind: int, reason: str) -> ReportAnswer:
+        self.reports.append((task, award, kind, reason))
+        self.untaken -= 1
+        return ReportAnswer(self.untaken < 0, '')
+
+    async def data(self, task: str, *, linearizable: bool) -> KeyRange:
+        assert not linearizable
+        self.unanswered -= 1
+        if self.unanswered >= 0:
+            return KeyRange(Status.UNKNOWN, 'no answer')
+        items = (Item(task, b'order 7', 1, 1, 1, 0),) if task == 't7' else ()
+        return KeyRange(Status.DECIDED, '', items)
+
+    async def reported(self, count: int) -> None:
+        async with asyncio.timeout(WAIT_S):
+            while len(self.reports) < count:
+                await asyncio.sleep(0)
+
+
+def play(
+    handler: Callable[[AssignedTask], Any],
+    act: Callable[[Robot], Any],
+    moved: Callable[[AssignedTask], Any] | None = None,
+) -> tuple[Robot, list[tuple[str, int, int, str]]]:
+    """Serve while `act` gives orders; returns the robot and what was reported before the end."""
+    robot: Any = Robot()
+
+    async def main() -> list[Any]:
+        state = WorkerState(on_duty=True)
+        worker = TaskWorker(robot, AsyncioLoop(), handler, lambda: state, moved)
+        serving = asyncio.create_task(worker.run())
+        await act(robot)
+        before = list(robot.reports)
+        serving.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await serving
+        return before
+
+    return robot, asyncio.run(main())
+
+
+@pytest.fixture(autouse=True)
+def soon(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ('TELL_PERIOD_S', 'REPORT_PERIOD_S', 'LAST_WORD_S'):
+        monkeypatch.setattr(task_worker, name, 0.01)
+
+
+def test_a_task_is_done_once_however_often_the_robot_says_go() -> None:
+    seen: list[AssignedTask] = []
+
+    async def work(task: AssignedTask) -> None:
+        seen.append(task)
+
+    async def act(robot: Robot) -> None:
+        robot.untaken = 2
+        for _ in range(3):
+            robot.order(GO, 7)
+        await robot.reported(3)
+        robot.order(GO, 7)
+        robot.order(GO, 9)
+        await robot.reported(4)
+
+    robot, reports = play(work, act)
+    assert [(task.task, task.award, task.x) for task in seen] == [('t7', 7, 3.0), ('t9', 9, 3.0)]
+    # The first one was said until the robot took it.
+    assert reports == [('t7', 7, DONE, '')] * 3 + [('t9', 9, DONE, '')]
+    assert robot.told[0] is True and robot.told[-1] is False and robot.told.count(False) == 1
+
+
+def test_a_task_begins_with_its_data_as_soon_as_the_robot_gives_it() -> None:
+    seen: list[bytes] = []
+
+    async def work(task: AssignedTask) -> None:
+        seen.append(task.data)
+
+    async def act(robot: Robot) -> None:
+        robot.unanswered = 2
+        robot.order(GO, 7)
+        robot.order(GO, 9)
+        await robot.reported(2)
+
+    play(work, act)
+    assert seen == [b'order 7', b'']
+
+
+def test_a_stop_that_comes_after_the_work_was_done_changes_nothing() -> None:
+    """Else another robot would do it again."""
+
+    async def act(robot: Robot) -> None:
+        async def work(task: AssignedTask) -> None:
+            robot.order(STOP, task.award, reason='late')
+
+        handlers.append(work)
+        robot.order(GO, 7)
+        await robot.reported(1)
+
+    handlers: list[Callable[[AssignedTask], Any]] = []
+    assert play(lambda task: handlers[0](task), act)[1] == [('t7', 7, DONE, '')]
+
+
+def test_an_error_is_a_failure_with_its_reason() -> None:
+    async def work(task: AssignedTask) -> None:
+        raise ValueError('no way through')
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t7', 7, FAILED, 'ValueError: no way through')]
+
+
+@pytest.mark.parametrize(
+    ('order', 'valid', 'reason'),
+    [(STOP, 60.0, 'it was cancelled'), (0, 0.1, 'the robot no longer says to go on')],
+)
+def test_the_handler_is_cancelled_on_stop_and_in_silence(
+    order: int, valid: float, reason: str
+) -> None:
+    """What it returns after that is the end of its clean-up, and the task is not done."""
+    ends: list[str] = []
+    begun = asyncio.Event()
+
+    async def work(task: AssignedTask) -> str:
+        begun.set()
+        try:
+            await asyncio.sleep(60)
+        except asyncio.CancelledError:
+            await asyncio.sleep(0.01)
+            ends.append(task.task)
+        return 'at rest'
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7, valid)
+        await begun.wait()
+        if order:
+            robot.order(order, 7, reason=reason)
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t7', 7, STOPPED, reason)]
+    assert ends == ['t7']
+
+
+def test_a_report_that_was_not_taken_in_time_is_repeated_until_it_is() -> None:
+    """The robot still holds the task where its clock stood still, as that of a simulation does."""
+
+    async def work(task: AssignedTask) -> None:
+        await asyncio.sleep(WAIT_S)
+
+    async def act(robot: Robot) -> None:
+        robot.untaken = 3
+        robot.order(GO, 1, valid=0.05)
+        await robot.reported(4)
+        await asyncio.sleep(0.1)
+
+    _, reports = play(work, act)
+    assert [(award, kind) for _, award, kind, _ in reports] == [(1, STOPPED)] * 4
+
+
+def test_in_silence_the_handler_has_as_long_to_stop_as_the_robot_needs() -> None:
+    ends: list[float] = []
+
+    async def work(task: AssignedTask) -> None:
+        began = time.monotonic()
+        try:
+            await asyncio.sleep(60)
+        finally:
+            ends.append(time.monotonic() - began)
+
+    async def act(robot: Robot) -> None:
+        robot.stop_s = 29.9
+        await robot.asked.wait()
+        await asyncio.sleep(0)
+        robot.order(GO, 7, 30.0)
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t7', 7, STOPPED, 'the robot no longer says to go on')]
+    assert ends[0] < 20
+
+
+def test_the_handler_can_say_itself_how_a_task_has_ended() -> None:
+    begun = asyncio.Event()
+
+    async def work(task: AssignedTask) -> TaskEnd:
+        if task.award == 7:
+            return TaskEnd(ReportKind.STOPPED, 'the wheels are off')
+        begun.set()
+        try:
+            await asyncio.sleep(60)
+        except asyncio.CancelledError:
+            return TaskEnd(ReportKind.DONE)
+        raise AssertionError('it was to stop')
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await robot.reported(1)
+        robot.order(GO, 9)
+        await begun.wait()
+        robot.order(STOP, 9, reason='too late')
+        await robot.reported(2)
+
+    reports = play(work, act)[1]
+    assert reports == [('t7', 7, STOPPED, 'the wheels are off'), ('t9', 9, DONE, 'too late')]
+
+
+def test_a_task_that_is_stopped_at_once_is_never_begun() -> None:
+    async def work(task: AssignedTask) -> None:
+        raise AssertionError('it was to stop')
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        robot.order(STOP, 7, reason='cancelled')
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t7', 7, STOPPED, 'cancelled')]
+
+
+def test_what_a_program_before_has_begun_is_reported_as_stopped() -> None:
+    async def work(task: AssignedTask) -> None:
+        raise AssertionError('it was never told to begin')
+
+    async def act(robot: Robot) -> None:
+        robot.order(STOP, 7, reason='cancelled')
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t7', 7, STOPPED, 'cancelled')]
+
+
+def test_a_robot_that_asks_again_hears_the_same_again() -> None:
+    """Its consensus_node has died with the report, and its next boot tells the program to stop."""
+
+    async def work(task: AssignedTask) -> None:
+        assert task.award == 7
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await robot.reported(1)
+        robot.order(STOP, 7, reason='its consensus_node was started anew')
+        await robot.reported(2)
+
+    assert play(work, act)[1] == [('t7', 7, DONE, '')] * 2
+
+
+def test_the_next_task_waits_for_the_clean_up_of_the_one_before() -> None:
+    now: list[str] = []
+
+    async def work(task: AssignedTask) -> None:
+        now.append(f'+{task.task}')
+        try:
+            await asyncio.sleep(60 if task.award == 7 else 0)
+        finally:
+            await asyncio.sleep(0.05)
+            now.append(f'-{task.task}')
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await asyncio.sleep(0.01)
+        robot.order(STOP, 7)
+        robot.order(GO, 9)
+        await robot.reported(2)
+
+    play(work, act)
+    assert now == ['+t7', '-t7', '+t9', '-t9']
+
+
+def test_the_end_of_the_worker_hands_back_what_is_under_way() -> None:
+    begun = asyncio.Event()
+
+    async def work(task: AssignedTask) -> None:
+        begun.set()
+        await asyncio.sleep(60)
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await begun.wait()
+
+    robot, before = play(work, act)
+    assert not before
+    assert robot.reports == [('t7', 7, STOPPED, 'the worker of the robot has ended')]
+    assert robot.told[-1] is False
+
+
+def test_a_robot_that_cannot_be_ends_it_with_the_reason() -> None:
+    """What says where the robot is may fail, and nobody is left waiting."""
+    robot: Any = Robot()
+
+    def lost() -> WorkerState:
+        raise ValueError('no position yet')
+
+    async def main() -> None:
+        async def work(task: AssignedTask) -> None:
+            pass
+
+        with pytest.raises(ValueError, match='no position yet'):
+            await TaskWorker(robot, AsyncioLoop(), work, lost).run()
+
+    asyncio.run(main())
+    assert robot.told == [False]
+
+
+def test_a_stop_that_comes_as_the_handler_begins_stops_it() -> None:
+    """In a MultiThreadedExecutor another thread may hear of it just then."""
+    robot: Any = Robot()
+    begun: list[int] = []
+
+    class Loop(AsyncioLoop):
+        def spawn(self, coroutine: Any) -> Any:
+            if coroutine.__name__ == 'work':
+                worker._works[7].stop('cancelled')
+            return super().spawn(coroutine)
+
+    async def work(task: AssignedTask) -> None:
+        begun.append(task.award)
+        await asyncio.sleep(60)
+
+    worker = TaskWorker(robot, Loop(), work, lambda: WorkerState(on_duty=True))
+
+    async def main() -> None:
+        serving = asyncio.create_task(worker.run())
+        robot.order(GO, 7)
+        await robot.reported(1)
+        serving.cancel()
+        with pytest.raises(asyncio.CancelledError):
+            await serving
+
+    asyncio.run(main())
+    assert robot.reports == [('t7', 7, STOPPED, 'cancelled')] and not begun
+
+
+@pytest.mark.parametrize('ending', [False, True])
+def test_python_can_close_a_worker_whose_loop_has_ended(ending: bool) -> None:
+    """It closes what still waits then, and where that awaits anything it complains."""
+    robot: Any = Robot()
+    robot.deaf_to_the_end = True
+
+    begun: list[str] = []
+
+    async def work(task: AssignedTask) -> None:
+        begun.append(task.task)
+        await asyncio.sleep(60)
+
+    worker = TaskWorker(robot, AsyncioLoop(), work, lambda: WorkerState(on_duty=True)).run()
+
+    async def main() -> None:
+        serving = asyncio.create_task(worker)
+        robot.order(GO, 7)
+        async with asyncio.timeout(WAIT_S):
+            while not begun:
+                await asyncio.sleep(0)
+            if ending:
+                serving.cancel()
+                while robot.told[-1]:
+                    await asyncio.sleep(0)
+        worker.close()
+        # Its loop has not ended here, and finds that it has.
+        with pytest.raises((RuntimeError, asyncio.CancelledError)):
+            serving.cancel()
+            await serving
+
+    asyncio.run(main())
+
+
+def test_a_program_hears_where_its_task_has_gone() -> None:
+    """With its data, and only when it is elsewhere."""
+    moved: list[AssignedTask] = []
+    there = asyncio.Event()
+
+    async def work(task: AssignedTask) -> None:
+        assert task.x == 3.0
+        there.set()
+        await asyncio.Event().wait()
+
+    async def act(robot: Robot) -> None:
+        robot.order(GO, 7)
+        await there.wait()
+        for x in (3.0, 4.0, 4.0, 5.0):
+            robot.order(GO, 7, x=x)
+        async with asyncio.timeout(WAIT_S):
+            while len(moved) < 2:
+                await asyncio.sleep(0)
+
+    play(work, act, moved.append)
+    assert [(task.x, task.data) for task in moved] == [(4.0, b'order 7'), (5.0, b'order 7')]

@@ -1,0 +1,26 @@
+"""How long consensus_node waits for its tasks at shutdown."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from swarm_consensus.features.tasks.node import departure as task_departure
+from swarm_consensus.features.tasks.node.services import TaskServices
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
+
+
+@pytest.mark.parametrize(('clock_stops_s', 'left_s'), [(0.0, 0.75), (1.0, 1.75), (99.0, 4.25)])
+def test_the_wait_ends_early_when_the_clock_stops(
+    monkeypatch: pytest.MonkeyPatch, clock_stops_s: float, left_s: float
+) -> None:
+    now_s = 0.0
+    monkeypatch.setattr(task_departure, 'time', Mock(monotonic=lambda: now_s))
+    for name in ('_serve', '_advertise', '_subscribe'):
+        monkeypatch.setattr(TaskServices, name, Mock())
+    context = Mock(config=Mock(tasks=TaskSettings()))
+    context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
+    services = TaskServices(context)
+    services.begin(Mock())
+    while not services.leave(heard=True)():
+        now_s += 0.25
+    assert now_s == left_s

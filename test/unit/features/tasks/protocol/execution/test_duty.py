@@ -1,0 +1,104 @@
+"""Whether a robot takes tasks, and whether it moves."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
+
+
+def test_an_empty_battery_has_to_be_charged_first() -> None:
+    duty = Duty(DutySettings(reserve=0.2, charged=0.5, range_m=1000.0))
+    assert duty.refusal(0) == '' and duty.range_m(7.0) == 7.0
+    for level, works in ((0.3, True), (0.1, False), (0.4, False), (0.6, True), (0.3, True)):
+        duty.battery(0, level, math.nan, math.nan)
+        assert (duty.refusal(0) == '') is works, level
+    assert math.isclose(duty.range_m(7.0), 100.0)
+    assert 'nothing was heard of its battery' in duty.refusal(61 * SECOND)
+
+
+def test_batteries_in_per_cent_or_in_ampere_hours_are_understood() -> None:
+    duty = Duty(DutySettings())
+    for percentage in (80.0, 40.0, 5.0, 0.9):
+        duty.battery(0, percentage, math.nan, math.nan)
+    assert 'its battery is at 1%' in duty.refusal(0)
+    # After a silence it may be another driver.
+    duty.battery(61 * SECOND, 0.9, math.nan, math.nan)
+    assert duty.refusal(61 * SECOND) == ''
+    other = Duty(DutySettings())
+    other.battery(0, math.nan, 1.0, 10.0)
+    assert 'its battery is at 10%' in other.refusal(0)
+    other.battery(0, math.nan, math.nan, math.nan)
+    assert 'battery_reserve: 0' in other.refusal(0)
+    without = Duty(DutySettings(reserve=0.0))
+    without.battery(0, math.nan, math.nan, math.nan)
+    assert without.refusal(0) == ''
+
+
+def test_a_robot_that_fails_again_and_again_leaves_more_to_others() -> None:
+    duty = Duty(DutySettings(pause_ns=5 * SECOND))
+    now_ns = 0
+    for pause_s in (5, 10, 20, 40, 60, 60):
+        duty.went_wrong(now_ns, 'a wall')
+        assert 'a wall' in duty.refusal(now_ns + pause_s * SECOND - 1)
+        now_ns += pause_s * SECOND
+        assert duty.refusal(now_ns) == ''
+    duty.went_well()
+    duty.went_wrong(now_ns, 'a wall')
+    assert duty.refusal(now_ns + 5 * SECOND) == ''
+
+
+def test_a_robot_rests_only_where_it_was_seen_to() -> None:
+    motion = MotionHistory(0)
+    now_ns = 0
+
+    def seen(speed: float, seconds: float, turn: float = 0.0) -> bool:
+        nonlocal now_ns
+        x_m = yaw = 0.0
+        for _ in range(round(seconds * 20)):
+            now_ns += SECOND // 20
+            x_m, yaw = x_m + speed / 20, yaw + turn / 20
+            motion.see(now_ns, now_ns, x_m, 0.0, yaw)
+        return motion.resting(now_ns)
+
+    assert not seen(0.0, 0.2)
+    assert seen(0.0, 0.5)
+    assert not seen(0.1, 1.0) and not seen(0.0, 1.0, turn=0.5)
+    assert now_ns - motion.turned_ns < SECOND
+    assert seen(0.0, 0.5)
+    # The same transform again, or none, is no news of the robot.
+    motion.see(now_ns + SECOND, now_ns, 0.0, 0.0, 0.0)
+    assert not motion.resting(now_ns + SECOND)
+    before_ns = motion.moved_ns
+    seen(0.5, 1.0)
+    assert motion.moved_ns > before_ns
+
+
+@pytest.mark.parametrize('odd', [[1.004] * 100, [95.0], [255.0] * 5, [math.inf] * 5, [0.0], [-1.0]])
+def test_odd_readings_have_no_lasting_effect(odd: list[float]) -> None:
+    duty = Duty(DutySettings())
+    for percentage in [*odd, 0.4] * 5:
+        duty.battery(0, percentage, 0.0, 0.0)
+        assert not duty.needs_charge
+    assert duty.refusal(0) == ''
+
+
+@pytest.mark.parametrize(
+    ('unit', 'fields', 'refusal'),
+    [
+        ('auto', (0.0, 1.0, 10.0), 'at 10%'),
+        ('auto', (0.0, 0.0, 10.0), 'unset'),
+        ('auto', (math.nan, 0.0, 10.0), 'unset'),
+        ('percent', (1.0, 0.0, 0.0), 'at 1%'),
+        ('fraction', (80.0, 0.0, 0.0), 'invalid'),
+    ],
+)
+def test_only_filled_battery_fields_count_and_a_given_unit_holds(
+    unit: str, fields: tuple[float, float, float], refusal: str
+) -> None:
+    duty = Duty(DutySettings(unit=unit))
+    duty.battery(0, *fields)
+    assert refusal in duty.refusal(0)

@@ -1,0 +1,67 @@
+"""The data of tasks: there with the task, at every robot, until that has ended."""
+
+from __future__ import annotations
+
+import itertools
+
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.data import data_key
+from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.proposals import NOT_ALL_KNOW
+
+_keys = itertools.count(1)
+
+
+def ask(swarm: Swarm, operation: AddTask | AddTaskWithData | CancelTask) -> TaskResponse:
+    """Ask r2, and return its answer."""
+    key = next(_keys)
+    swarm.world.put('r2', TaskRequest(key, operation, '', SECOND))
+    swarm.run(1.0)
+    (answer,) = [each for each in swarm.outputs('r2', TaskResponse) if each.key == key]
+    return answer
+
+
+def with_data(name: str, data: bytes, closes_ms: int = 0) -> AddTaskWithData:
+    return AddTaskWithData(AddTask(Task(name, 0, 0, closes_ms=closes_ms)), data)
+
+
+def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
+    """Return what the robots have; one element where they agree."""
+    found = set()
+    for robot in swarm.robots:
+        runtime = swarm.world.runtime(robot)
+        assert runtime is not None
+        item = runtime._state.keyvalue.get(data_key(name))
+        found.add(None if item is None else item.value)
+    return found
+
+
+def test_a_task_has_its_data_at_every_robot_until_it_has_ended() -> None:
+    """By whatever it ends; and a second task of the same name changes nothing."""
+    swarm = Swarm(3, value_bytes_max=100)
+    swarm.elect()
+    swarm.run(8.0)
+    for name in ('cancelled', 'expired'):
+        assert ask(swarm, with_data(name, b'7', 3000)).status is Status.DECIDED
+        assert ask(swarm, with_data(name, b'8')).reason == 'there is a task of this name already'
+        assert data_of(swarm, name) == {b'7'}
+    assert 'value_bytes_max allows 100' in ask(swarm, with_data('large', bytes(101))).reason
+    ask(swarm, CancelTask('cancelled'))
+    assert data_of(swarm, 'cancelled') == {None}
+    swarm.run(5.0)
+    assert data_of(swarm, 'expired') == {None}
+
+
+def test_a_task_with_data_is_refused_until_all_robots_know_of_it() -> None:
+    """One without data is not."""
+    swarm = Swarm(3, own={'r3': {'format_max': 7}})
+    swarm.elect()
+    swarm.run(8.0)
+    refused = ask(swarm, with_data('t', b'7'))
+    assert (refused.status, refused.reason) == (Status.REFUSED, NOT_ALL_KNOW)
+    assert ask(swarm, AddTask(Task('t', 0, 0))).status is Status.DECIDED

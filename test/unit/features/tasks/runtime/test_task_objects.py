@@ -1,0 +1,152 @@
+"""Tasks at objects of the map: at the same place at all robots, wherever the object goes."""
+
+from __future__ import annotations
+
+import itertools
+
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.tasks.messages import (
+    TaskEnded,
+    TaskRenewal,
+    TaskResponse,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.object_messages import (
+    ObjectPlace,
+    ObjectPlacesUpdate,
+    TaskAtObjectRequest,
+)
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.data import object_key
+from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.runtime.config import SECOND
+
+_keys = itertools.count(1)
+
+
+def begin(**own: object) -> Swarm:
+    swarm = Swarm(3, objects=True, tasks=TaskSettings(silence_ns=3600 * SECOND), **own)
+    swarm.elect()
+    swarm.run(8.0)
+    return swarm
+
+
+def see(swarm: Swarm, **objects: tuple[float, *tuple[str, ...]]) -> None:
+    """Let the maps of all robots have these objects: x, and ids from before."""
+    seen = tuple(ObjectPlace(name, tuple(old), x, 0, 0) for name, (x, *old) in objects.items())
+    for robot in swarm.robots:
+        swarm.world.put(robot, ObjectPlacesUpdate(seen))
+
+
+def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'') -> TaskResponse:
+    """Ask r2 for a task, and return its answer."""
+    key = next(_keys)
+    operation = AddTaskAtObject(AddTask(Task(name, 0, 0)), at, data)
+    swarm.world.put('r2', TaskAtObjectRequest(key, operation, request_id, SECOND))
+    swarm.run(1.0)
+    (answer,) = [each for each in swarm.outputs('r2', TaskResponse) if each.key == key]
+    return answer
+
+
+def record(swarm: Swarm, name: str) -> TaskRecord:
+    """Return a task as all robots have it."""
+    runtimes = [swarm.world.runtime(robot) for robot in swarm.robots]
+    found = {runtime.tasks.record(name) for runtime in runtimes if runtime is not None}
+    (one,) = found
+    assert one is not None
+    return one
+
+
+def object_of(swarm: Swarm, name: str) -> str:
+    """Return the id of the object that a task is at, as r1 has it."""
+    item = swarm.world.runtime('r1')._state.keyvalue.get(object_key(name))  # type: ignore[union-attr]
+    return '' if item is None else item.value.decode()
+
+
+def test_a_task_follows_its_object_to_whoever_is_there() -> None:
+    """Open, it goes to the robot that is near by now; who has it hears where it goes."""
+    swarm = begin()
+    for place, robot in enumerate(swarm.robots):
+        # Too slow to be anywhere else in time.
+        worker = Worker(robot, 100.0 * place, 0, speed_mps=1.0)
+        swarm.world.put(robot, WorkerUpdate(worker))
+    see(swarm, object_1=(0.0,), object_2=(100.0,))
+    assert add(swarm, 'blocked', 'object_1').status is Status.DECIDED
+    swarm.run(1.0)
+    assert record(swarm, 'blocked').holders == ('r1',)
+    see(swarm, object_1=(3.0,), object_2=(100.0,))
+    swarm.run(2.0)
+    assert record(swarm, 'blocked').task.x_m == 3.0
+    assert swarm.outputs('r1', TaskRenewal)[-1].record.task.x_m == 3.0
+    # A step that is not worth a word.
+    see(swarm, object_1=(3.1,), object_2=(100.0,))
+    swarm.run(2.0)
+    assert record(swarm, 'blocked').task.x_m == 3.0
+    # The next task waits, as its robot is at work, and by then its object is at another one.
+    for robot in ('r2', 'r3'):
+        swarm.world.put(robot, WorkerUpdate(None))
+    swarm.run(1.0)
+    assert add(swarm, 'next', 'object_2').status is Status.DECIDED
+    see(swarm, object_1=(3.1,), object_2=(200.0,))
+    swarm.run(1.5)
+    for robot, x in (('r2', 100.0), ('r3', 200.0)):
+        swarm.world.put(robot, WorkerUpdate(Worker(robot, x, 0)))
+    swarm.run(2.0)
+    assert record(swarm, 'next').holders == ('r3',)
+
+
+def test_an_object_that_is_not_there_is_named_and_an_old_id_means_the_same_one() -> None:
+    swarm = begin()
+    assert add(swarm, 't', 'object_1').reason == (
+        "there is no 'object_1': the map of objects is empty"
+    )
+    see(swarm, object_2=(5.0, 'object_7'), object_3=(6.0,))
+    refused = add(swarm, 't', 'object_1')
+    assert refused.status is Status.REFUSED
+    assert refused.reason == (
+        "there is no 'object_1' in the map of objects, but object_2, object_3"
+    )
+    assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
+    assert (record(swarm, 't').task.x_m, object_of(swarm, 't')) == (5.0, 'object_2')
+    # Two parts of the swarm meet that had named it, and the task knows its new id, too.
+    see(swarm, object_1=(5.0, 'object_2', 'object_7'))
+    swarm.run(2.0)
+    assert object_of(swarm, 't') == 'object_1'
+    # Who asks again hears that it was done, although the object is gone.
+    see(swarm, object_3=(6.0,))
+    assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
+
+
+def test_a_task_ends_with_its_object_unless_a_robot_has_it() -> None:
+    """That one may have taken the object away, as it was told to; data and object go with it."""
+    swarm = begin(value_bytes_max=10)
+    see(swarm, object_1=(0.0,), object_2=(1.0,))
+    assert 'value_bytes_max allows 10' in add(swarm, 'open', 'object_1', data=bytes(11)).reason
+    assert add(swarm, 'open', 'object_1', data=b'7').status is Status.DECIDED
+    see(swarm)
+    swarm.run(3.0)
+    assert not record(swarm, 'open').status.ended
+    swarm.run(5.0)
+    ended = record(swarm, 'open')
+    assert (ended.status.name, ended.reason) == (
+        'CANCELLED',
+        'object_1 is not in the map of objects any more',
+    )
+    assert object_of(swarm, 'open') == ''
+
+    see(swarm, object_2=(1.0,))
+    swarm.world.put('r1', WorkerUpdate(Worker('r1', 0, 0)))
+    swarm.run(1.0)
+    add(swarm, 'fetch', 'object_2')
+    swarm.run(1.0)
+    see(swarm)
+    swarm.run(10.0)
+    held = record(swarm, 'fetch')
+    assert held.holders == ('r1',)
+    swarm.world.put('r1', TaskEnded('fetch', held.award, ReportKind.DONE))
+    swarm.run(1.0)
+    assert record(swarm, 'fetch').status.name == 'DONE'

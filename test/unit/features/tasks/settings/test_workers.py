@@ -1,0 +1,92 @@
+"""`worker` in swarm.yaml: who has a nav_worker, with which settings, and what cannot be."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from swarm_consensus.composition.compose import compose
+from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.composition.simulated import simulated
+from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.features.tasks.worker.works import filled, works_from
+
+PICK = 'pick=action:arm/pick:my_interfaces/action/Pick {what: $task, at: [$x, "row $order"]}'
+
+
+def workers(text: str) -> dict[str, dict[str, Any]]:
+    specs = compose(parse_swarm(f'swarm: team\n{text}', '/somewhere/swarm.yaml'))
+    return {
+        spec.full_name: dict(spec.parameters) for spec in specs if spec.executable == 'nav_worker'
+    }
+
+
+def test_each_robot_has_its_worker() -> None:
+    assert workers('robots: 2\nworker: nav2\n') == {
+        '/robot_1/nav_worker': {'robot': 'robot_1'},
+        '/robot_2/nav_worker': {'robot': 'robot_2'},
+    }
+    assert workers('robots: 2\nworker:\n') == workers('robots: 2\nworker: none\n') == {}
+    some = workers(
+        'worker: {type: nav2, speed: 0.3, rate: 2}\n'
+        'robots:\n  - name: a\n    worker: {speed: 0.4}\n  - {name: b, worker: none}\n'
+    )
+    assert some == {'/a/nav_worker': {'robot': 'a', 'speed': 0.4, 'rate': 2.0}}
+
+
+def test_simulated_robots_with_a_worker_know_where_they_are() -> None:
+    swarm = parse_swarm('swarm: team\nrobots: 1\nworker: nav2\n', '/somewhere/swarm.yaml')
+    parameters = simulated(swarm)[0].parameters
+    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel')
+    gated = parse_swarm(
+        'swarm: team\nrobots: 1\nworker: nav2\nvelocity_gate: {enabled: true}\n',
+        '/somewhere/swarm.yaml',
+    )
+    assert simulated(gated)[0].parameters['navigator'] == 'cmd_vel_in'
+    renamed = parse_swarm(
+        'swarm: team\nrobots: 1\nworker: nav2\ntopics: {navigate_to_pose: go}\n'
+        "simulation: {navigator: ''}\n",
+        '/somewhere/swarm.yaml',
+    )
+    world, _, worker = simulated(renamed)
+    assert world.parameters['navigator'] == ''
+    part = '/_action/send_goal'
+    assert (f'/robot_1/navigate_to_pose{part}', f'/robot_1/go{part}') in world.remappings
+    assert (f'navigate_to_pose{part}', f'go{part}') in worker.remappings
+
+
+@pytest.mark.parametrize(
+    ('text', 'problem'),
+    [
+        ('worker: nav3', 'did you mean "nav2"'),
+        ('worker: {speed: 0.3}', 'worker has no effect without `type: nav2`'),
+        ('worker: {type: nav2, robot: a}', 'it follows from `robots`'),
+    ],
+)
+def test_what_cannot_be_is_said_with_its_line(text: str, problem: str) -> None:
+    with pytest.raises(SwarmFileError) as error:
+        workers(f'robots: 2\n{text}\n')
+    assert ':3: ' in str(error.value) and problem in str(error.value)
+
+
+def test_works_take_the_fields_of_the_task() -> None:
+    (work,) = works_from([PICK])
+    assert (work.capability, work.title) == ('pick', "the action 'arm/pick'")
+    arguments = {'task': 't', 'x': 1.5, 'order': 3}
+    assert filled(work.fields, arguments) == {'what': 't', 'at': [1.5, 'row 3']}
+
+
+@pytest.mark.parametrize(
+    ('entries', 'problem'),
+    [
+        ([PICK, PICK], "there is a work for 'pick' already"),
+        (['a=service:b:c/action/D'], "the type of service 'b' must be written c/srv/D"),
+        (['a=topic:b:c/msg/D {x: [}'], 'the fields cannot be read'),
+        (['a=topic:b:c/msg/D {x: $tsk}'], "a task has no '$tsk'; did you mean"),
+    ],
+)
+def test_works_that_are_none_are_refused(entries: list[str], problem: str) -> None:
+    with pytest.raises(ValueError) as error:
+        works_from(entries)
+    assert problem in str(error.value)

@@ -1,0 +1,69 @@
+"""Transforms that were left at their defaults are not measurements."""
+
+from __future__ import annotations
+
+from typing import Any
+from unittest.mock import Mock
+
+from geometry_msgs.msg import TransformStamped
+import pytest
+from rclpy.serialization import serialize_message
+from tf2_msgs.msg import TFMessage
+
+from swarm_consensus.features.tasks.worker.localization import RobotLocator
+
+SECOND = 1_000_000_000
+
+
+class Frames:
+    def __init__(self) -> None:
+        self._node = Mock(resolve_topic_name=lambda name: '/' + name.lstrip('/'))
+        self._localization = RobotLocator(self._node, Mock(), 'r', 'map', '', 2 * SECOND)
+        calls = self._node.create_subscription.call_args_list
+        self._callbacks = {call.args[1]: call.args[2] for call in calls}
+
+    def send(
+        self, topic: str, parent: str, child: str, x: float, stamp_s: int = 1, w: float = 1.0
+    ) -> None:
+        step = TransformStamped(child_frame_id=child)
+        step.header.frame_id, step.header.stamp.sec = parent, stamp_s
+        step.transform.translation.x, step.transform.rotation.w = x, w
+        self._callbacks[topic](serialize_message(TFMessage(transforms=[step])))
+
+    def find(self, now_s: int = 1) -> Any:
+        self._node.get_clock().now().nanoseconds = now_s * SECOND
+        return self._localization.find()
+
+
+@pytest.mark.parametrize(
+    ('topic', 'x', 'smooth'), [('/tf', 1.0, 1.0), ('/tf', 0.0, 5.0), ('/tf_static', 1.0, 6.0)]
+)
+def test_placeholder_odometry_does_not_hide_motion(topic: str, x: float, smooth: float) -> None:
+    frames = Frames()
+    frames.send('/tf', 'map', 'odom', 5.0)
+    frames.send(topic, 'odom', 'base_link', x)
+    assert frames.find().smooth[0] == smooth
+
+
+def test_static_transforms_give_a_place_but_no_observation() -> None:
+    frames = Frames()
+    frames.send('/tf_static', 'map', 'base_link', 5.0)
+    assert (frames.find().x_m, frames.find().stamp_ns) == (5.0, None)
+
+
+def test_unset_fields_are_named_and_a_stamp_from_the_future_ages() -> None:
+    frames = Frames()
+    frames.send('/tf', 'map', 'base_link', 5.0, w=0.0)
+    assert 'quaternion' in frames.find()
+    frames.send('/tf', 'map', 'base_link', 5.0, stamp_s=0)
+    assert 'no stamp' in frames.find()
+    frames.send('/tf', 'map', 'base_link', 5.0, stamp_s=1000)
+    assert frames.find().x_m == 5.0
+    assert '3.0 s old' in frames.find(4)
+
+
+def test_a_position_beyond_the_range_of_tasks_is_refused() -> None:
+    frames = Frames()
+    frames.send('/tf', 'map', 'odom', 1e9)
+    frames.send('/tf', 'odom', 'base_link', 1e9)
+    assert 'beyond 1e+09 m' in frames.find()

@@ -1,0 +1,29 @@
+"""What is called for a task, and what becomes of a task that does not fit."""
+
+from __future__ import annotations
+
+from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
+from swarm_consensus.features.tasks.worker.work_clients import WorkClients
+from swarm_consensus.features.tasks.worker.works import ARGUMENTS, works_from
+from swarm_consensus.nodes.executor import make_context
+from swarm_consensus.nodes.managed import ManagedNode
+from swarm_consensus.nodes.participant import destroy_last_node
+
+
+def test_a_task_that_does_not_fit_into_the_message_of_a_work_is_rejected(
+    ros_environment: dict[str, str],
+) -> None:
+    """It must not end the worker, which would get the same task again."""
+    context = make_context()
+    node = ManagedNode('worker', context=context, enable_rosout=False)
+    works = works_from(['shelf=topic:shelf:std_msgs/msg/UInt8 {data: $order}'])
+    clients = WorkClients(node, works, node.default_callback_group)
+    told: list[tuple[CallEnd, str]] = []
+    for order in (255, 256):
+        arguments = {**dict.fromkeys(ARGUMENTS, 0.0), 'order': order}
+        assert clients.begin('shelf', arguments, lambda *end: told.append(end)) is None
+    assert [end for end, _ in told] == [CallEnd.SUCCEEDED, CallEnd.REJECTED]
+    assert "the field 'data'" in told[1][1]
+    clients.destroy()
+    destroy_last_node(node)
+    context.try_shutdown()
