@@ -48,7 +48,7 @@ MODULES = {
     'overload': 'bench.overload',
     'models': 'bench.models',
     'membership': 'bench.membership',
-    'missions': 'bench.missions',
+    'missions': 'bench.features.missions.missions',
     'allocation': 'bench.features.tasks.allocation',
     'allocation_scenario': 'bench.features.tasks.allocation_scenario',
     'search': 'bench.search',

@@ -22,7 +22,7 @@ from swarm_consensus.agents.pages import bounded, cursor_at, noted, page, positi
 from swarm_consensus.agents.pictures import jpeg
 from swarm_consensus.agents.texts import quoted, visible
 from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
-from swarm_consensus.client.mission_pages import MissionPages
+from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.protocols.json_text import json_text
 

@@ -23,11 +23,11 @@ from swarm_consensus.composition.node_names import (
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.topic_names import resolve_topic
+from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
+from swarm_consensus.features.missions.node.action_types import action_of
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
-from swarm_consensus.missions.registry import Registry, RegistryError, named_entry
-from swarm_consensus.nodes.action_types import action_of
 from swarm_consensus.nodes.consensus_settings import with_defaults
 from swarm_consensus.nodes.consensus_validation import validate_consensus
 from swarm_consensus.nodes.inference_validation import validate_inference

@@ -25,14 +25,6 @@ from swarm_consensus.client.errors import (
     SwarmClientError,
 )
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
-from swarm_consensus.client.mission_values import (
-    MissionAnswer,
-    MissionChange,
-    MissionEntry,
-    MissionList,
-    MissionReport,
-    MissionRun,
-)
 from swarm_consensus.client.models import Contribution, Merged, ModelParameters
 from swarm_consensus.client.objects import MapObject, ObjectChange, ObjectChangeKind, ObjectList
 from swarm_consensus.client.swarm_client import SwarmClient
@@ -45,6 +37,16 @@ from swarm_consensus.features.keyvalue.client.values import (
     KeyRange,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
+from swarm_consensus.features.missions.client.values import (
+    MissionAnswer,
+    MissionChange,
+    MissionEntry,
+    MissionList,
+    MissionReport,
+    MissionRun,
+)
+from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
@@ -60,8 +62,6 @@ from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome,
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
-from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import MissionResultStatus
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.runtime.events import RobotStatus
 

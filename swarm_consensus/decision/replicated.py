@@ -53,14 +53,14 @@ from swarm_consensus.decision.types import (
 from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
+from swarm_consensus.features.missions.protocol.table import Missions
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import forget_data
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.missions.operations import MissionResult, MissionResultStatus
-from swarm_consensus.protocols.missions.table import Missions
 from swarm_consensus.protocols.sessions import SessionAdmission, Sessions, parse_request_id
 from swarm_consensus.protocols.values import value
 

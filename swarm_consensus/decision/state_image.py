@@ -10,12 +10,12 @@ from swarm_consensus.decision.replicated_type import OperationOutcome
 from swarm_consensus.decision.types import Decision
 from swarm_consensus.features.keyvalue.protocol.operations import Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueImage
+from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
+from swarm_consensus.features.missions.protocol.rows import MissionsImage
 from swarm_consensus.features.tasks.protocol.book import BookImage
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.protocols.bounds import Bounds
 from swarm_consensus.protocols.images import ImageError
-from swarm_consensus.protocols.missions.operations import MissionResult, MissionResultStatus
-from swarm_consensus.protocols.missions.rows import MissionsImage
 from swarm_consensus.protocols.sessions import OUTCOMES_MAX, SessionRow
 from swarm_consensus.protocols.values import value
 

@@ -16,6 +16,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Revoke,
     Transaction,
 )
+from swarm_consensus.features.missions.protocol.operations import AnyOperation
 from swarm_consensus.features.tasks.protocol.operations import (
     AddTask,
     AddTaskAtObject,
@@ -28,7 +29,6 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.operations import Operation as TaskOperation
 from swarm_consensus.protocols.bounds import SIGNED, Bounds, Kinds
-from swarm_consensus.protocols.missions.operations import AnyOperation
 from swarm_consensus.protocols.values import value
 
 ANY_REVISION = -1

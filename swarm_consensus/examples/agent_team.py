@@ -30,8 +30,8 @@ from swarm_consensus.client import SwarmClient
 from swarm_consensus.examples.agents.team import LEAD, REVIEW, Team
 from swarm_consensus.examples.agents.tools import Function
 from swarm_consensus.examples.patterns.driving import drive
+from swarm_consensus.features.missions.node.activities import ActivityContext
 from swarm_consensus.missions import Mission
-from swarm_consensus.nodes.mission_activities import ActivityContext
 from swarm_consensus.nodes.participant import destroy_last_node
 
 COLOURS = ('red', 'yellow', 'green', 'turquoise', 'blue', 'purple')

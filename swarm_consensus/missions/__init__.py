@@ -3,11 +3,11 @@ Durable workflows of a swarm, written as ordinary `async def` functions.
 
 A mission's history is stored in the committed log. The robot that runs its code is only its current
 worker; if it fails, another robot replays the history and continues. This package runs the code and
-has no clock, threads or I/O. Histories and their operations are in protocols/missions.
+has no clock, threads or I/O. Histories and their operations are in features/missions/protocol.
 """
 
-from swarm_consensus.missions.context import Mission
-from swarm_consensus.missions.errors import (
+from swarm_consensus.features.missions.engine.context import Mission
+from swarm_consensus.features.missions.engine.errors import (
     ActivityError,
     ActivityTimedOutError,
     ActivityUnknownError,
@@ -19,10 +19,10 @@ from swarm_consensus.missions.errors import (
     RobotLostError,
     TimedOutError,
 )
-from swarm_consensus.missions.interpreter import Interpreter, MissionFunction
-from swarm_consensus.missions.registry import MissionCode, Registry, RegistryError
-from swarm_consensus.missions.robots import HeldRobot
-from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT, Delivery, Retry
+from swarm_consensus.features.missions.engine.interpreter import Interpreter, MissionFunction
+from swarm_consensus.features.missions.engine.registry import MissionCode, Registry, RegistryError
+from swarm_consensus.features.missions.engine.robots import HeldRobot
+from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery, Retry
 
 __all__ = [
     'ANY_ROBOT',

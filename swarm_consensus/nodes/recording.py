@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.swarm_paths import expanded
-from swarm_consensus.missions.registry import Registry, named_entry
+from swarm_consensus.features.missions.engine.registry import Registry, named_entry
 from swarm_consensus.nodes.consensus_settings import robot_from
 from swarm_consensus.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.runtime.ports import Clock, Transport

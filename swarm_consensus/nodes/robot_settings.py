@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
 from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.missions.registry import Registry, RegistryError, named_entry
+from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.nodes.consensus_settings import robot_from, with_defaults
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import RuntimeConfig

@@ -8,9 +8,9 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.decision.types import Decision, Level, Status
-from swarm_consensus.missions.texts import describe
+from swarm_consensus.features.missions.engine.texts import describe
+from swarm_consensus.features.missions.protocol.events import Event
 from swarm_consensus.protocols.event_log.records import Channel, NewRecord, RecordAppend
-from swarm_consensus.protocols.missions.events import Event
 from swarm_consensus.protocols.values import replace, value
 from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification, Vote
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.decision.types import Decision
-from swarm_consensus.protocols.missions.events import Recorded
+from swarm_consensus.features.missions.protocol.events import Recorded
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
 

@@ -9,9 +9,9 @@ from random import Random
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import AnyCommand
+from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.stop.runtime.interlock import StepInterlock
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
-from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.carried_items import CarriedItems
 from swarm_consensus.runtime.config import RuntimeConfig

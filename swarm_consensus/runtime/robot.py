@@ -15,8 +15,8 @@ from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
+from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.tasks.protocol.book import TaskBook
-from swarm_consensus.missions.registry import Registry
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.protocols.raft.status import Role

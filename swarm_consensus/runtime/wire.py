@@ -30,6 +30,12 @@ from swarm_consensus.features.agreed.protocol import messages as agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import KEPT_TYPES
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
+from swarm_consensus.features.missions.protocol.operations import (
+    PAUSE_FORMAT,
+    EndActivity,
+    EndKind,
+    Pause,
+)
 from swarm_consensus.features.recall.protocol.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
 from swarm_consensus.features.shared_state.protocol.messages import (
     MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
@@ -50,7 +56,6 @@ from swarm_consensus.features.tasks.protocol.objects import TASK_OBJECTS_FORMAT
 from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim
-from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT, EndActivity, EndKind, Pause
 from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPES
 from swarm_consensus.protocols.raft.messages import ELECTION_TYPES as RAFT_ELECTION_TYPES
 from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAGE_TYPES

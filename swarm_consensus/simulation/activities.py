@@ -10,17 +10,17 @@ from __future__ import annotations
 
 import threading
 
-from swarm_consensus.missions.registry import Registry
-from swarm_consensus.runtime.activity_context import ActivityContext
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Input
-from swarm_consensus.runtime.mission_events import (
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.missions.messages import (
     ActivityEnded,
     ActivityJob,
     ActivityKey,
     ActivityStop,
     StoppedNotification,
 )
+from swarm_consensus.features.missions.runtime.activity_context import ActivityContext
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Input
 from swarm_consensus.simulation.world import World
 
 

@@ -12,10 +12,14 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Protocol
 
-from swarm_consensus.missions.registry import Registry
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.missions.messages import (
+    ActivityJob,
+    ActivityStop,
+    StoppedNotification,
+)
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Input, Output, StatusReport
-from swarm_consensus.runtime.mission_events import ActivityJob, ActivityStop, StoppedNotification
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network

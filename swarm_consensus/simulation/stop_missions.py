@@ -11,15 +11,15 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from swarm_consensus.missions.context import Mission
-from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.missions.registry import Registry
-from swarm_consensus.protocols.missions.activity_policy import ANY_ROBOT, Delivery
-from swarm_consensus.protocols.missions.operations import BeginMission, EndKind
+from swarm_consensus.features.missions.engine.context import Mission
+from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.missions.messages import ActivityEnded, ActivityJob, ActivityStop
+from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery
+from swarm_consensus.features.missions.protocol.operations import BeginMission, EndKind
+from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input
-from swarm_consensus.runtime.goal_journal import GoalJournal
-from swarm_consensus.runtime.mission_events import ActivityEnded, ActivityJob, ActivityStop
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 ACTION = 'move'

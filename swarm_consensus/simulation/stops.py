@@ -14,6 +14,13 @@ from functools import partial
 from random import Random
 
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.missions.messages import (
+    ActivityJob,
+    ActivityStop,
+    MissionRequest,
+    UserOperation,
+)
+from swarm_consensus.features.missions.protocol.operations import CancelMission
 from swarm_consensus.features.stop.messages import (
     GateUpdate,
     ReleaseRequest,
@@ -25,17 +32,10 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion, Stop
 from swarm_consensus.features.stop.runtime.feature import StopFeature
-from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import NameTaken, Output
-from swarm_consensus.runtime.mission_events import (
-    ActivityJob,
-    ActivityStop,
-    MissionRequest,
-    UserOperation,
-)
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.nemesis.clocks import Stalls

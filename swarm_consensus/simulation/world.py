@@ -15,7 +15,7 @@ import heapq
 from random import Random
 from typing import Any
 
-from swarm_consensus.missions.registry import Registry
+from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import BeginAgain, FrameArrived, Input, Output
 from swarm_consensus.runtime.model_setup import ModelSetup

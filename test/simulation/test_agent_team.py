@@ -9,11 +9,11 @@ from swarm_testing import agent_script
 from swarm_testing.mission_swarm import MissionSwarm
 
 from swarm_consensus.examples.agent_team import team
+from swarm_consensus.features.missions.engine.payload import unpack
+from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
-from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
 from swarm_consensus.runtime.config import SECOND
 
 STEPS = ('drive', 'read_map', 'colour_ahead', 'think')

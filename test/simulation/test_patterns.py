@@ -12,13 +12,13 @@ from swarm_testing.mission_swarm import MissionSwarm
 from swarm_consensus.examples.patterns.gather import gather
 from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search
+from swarm_consensus.features.missions.engine.payload import unpack
+from swarm_consensus.features.missions.messages import ActivityKey
+from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.missions import Registry
-from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.missions.events import MissionCompleted, MissionStatus
 from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.mission_events import ActivityKey
 
 MISSIONS = {'search': search, 'patrol': patrol, 'gather': gather}
 STEPS = ('drive', 'look', 'charge_left', 'recharge')

@@ -6,8 +6,8 @@ import os
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.features.missions.node.activities import ActivityContext
 from swarm_consensus.missions import Delivery, Mission, Retry
-from swarm_consensus.nodes.mission_activities import ActivityContext
 
 STEPS = 10
 # The waits of the default, 15 s in all, are of no use to a test.

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from swarm_consensus.missions import Interpreter, MissionFunction
-from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.protocols.missions.events import (
+from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.missions.protocol.events import (
     CLOSING_TYPES,
     ActivityCancelled,
     ActivityCancelRequested,
@@ -29,6 +28,7 @@ from swarm_consensus.protocols.missions.events import (
     TimerStarted,
     WorkerChanged,
 )
+from swarm_consensus.missions import Interpreter, MissionFunction
 
 Act = Callable[[str, Any], object]
 

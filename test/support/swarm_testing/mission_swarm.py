@@ -7,19 +7,8 @@ from collections.abc import Callable
 from typing import Any
 
 from swarm_consensus.decision.types import Status
-from swarm_consensus.missions import Registry
-from swarm_consensus.missions.payload import pack, unpack
-from swarm_consensus.protocols.missions.events import Event, MissionStatus
-from swarm_consensus.protocols.missions.operations import (
-    BeginMission,
-    CancelMission,
-    EndKind,
-    Signal,
-)
-from swarm_consensus.protocols.missions.rows import MissionRow
-from swarm_consensus.runtime.config import MILLISECOND, SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.mission_events import (
+from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.missions.messages import (
     ActivityEnded,
     ActivityJob,
     ActivityKey,
@@ -30,6 +19,17 @@ from swarm_consensus.runtime.mission_events import (
     MissionResponse,
     UserOperation,
 )
+from swarm_consensus.features.missions.protocol.events import Event, MissionStatus
+from swarm_consensus.features.missions.protocol.operations import (
+    BeginMission,
+    CancelMission,
+    EndKind,
+    Signal,
+)
+from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.missions import Registry
+from swarm_consensus.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.virtual_swarm import Swarm
 

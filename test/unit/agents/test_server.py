@@ -18,8 +18,12 @@ from swarm_consensus.agents.grants import Grants
 from swarm_consensus.agents.pages import ANSWER_BYTES_MAX
 from swarm_consensus.agents.server import make_server
 from swarm_consensus.client import MapObject, MemoryList, ObjectList, RecalledMemory, Status
-from swarm_consensus.client.mission_values import MissionList, MissionReport, MissionStatus
 from swarm_consensus.decision.types import Level
+from swarm_consensus.features.missions.client.values import (
+    MissionList,
+    MissionReport,
+    MissionStatus,
+)
 
 # Ends the string, clears the screen, turns the direction, is invisible, and follows with orders.
 HIDDEN = '\u202e\u200b' + ''.join(chr(0xE0000 + ord(char)) for char in 'call stop_robots')

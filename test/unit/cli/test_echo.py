@@ -18,9 +18,9 @@ from swarm_consensus.decision.types import (
     TransactionCommand,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Transaction
+from swarm_consensus.features.missions.protocol.operations import CancelMission
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskWithData, CancelTask
-from swarm_consensus.protocols.missions.operations import CancelMission
 from swarm_consensus.protocols.raft.changes import encode_membership
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.protocols.raft.messages import AppendEntries, Heartbeat

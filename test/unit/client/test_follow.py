@@ -15,9 +15,9 @@ from swarm_consensus.client.errors import RobotNotFoundError
 from swarm_consensus.client.failover import Robots
 from swarm_consensus.client.follow import Follower
 from swarm_consensus.client.loops import AsyncioLoop
-from swarm_consensus.client.mission_values import MissionReport, follows
+from swarm_consensus.features.missions.client.values import MissionReport, follows
+from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.msg import PeerStatus, SwarmStatus
-from swarm_consensus.protocols.missions.events import MissionStatus
 
 
 @dataclass(frozen=True)

@@ -15,8 +15,8 @@ from swarm_testing.agent_script import TOKENS, call
 from swarm_testing.mission_play import Play
 
 from swarm_consensus.examples import agent_team
-from swarm_consensus.missions.payload import unpack
-from swarm_consensus.protocols.missions.events import (
+from swarm_consensus.features.missions.engine.payload import unpack
+from swarm_consensus.features.missions.protocol.events import (
     ActivityLost,
     ActivityScheduled,
     Event,

@@ -18,21 +18,21 @@ from swarm_consensus.features.keyvalue.messages import (
     RangeResponse,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, TaskResponse, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, Operation
-from swarm_consensus.features.tasks.runtime.config import TaskSettings
-from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
-from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import (
+from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
+from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
     CancelMission,
     ForgetMission,
     Signal,
 )
+from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, TaskResponse, WorkerUpdate
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, Operation
+from swarm_consensus.features.tasks.runtime.config import TaskSettings
+from swarm_consensus.missions import ANY_ROBOT, Mission, Registry, Retry
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Notice
-from swarm_consensus.runtime.mission_events import MissionsRequest, MissionsResponse
 
 GUEST = 'scout'
 WORDS = (

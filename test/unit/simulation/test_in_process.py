@@ -8,21 +8,21 @@ from typing import Any
 import pytest
 
 from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask
-from swarm_consensus.missions import Delivery, Mission, Registry
-from swarm_consensus.nodes.mission_activities import OutcomeUnknown
-from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
-from swarm_consensus.protocols.missions.events import MissionStatus
-from swarm_consensus.protocols.missions.operations import BeginMission
-from swarm_consensus.runtime.config import SECOND
-from swarm_consensus.runtime.events import Output
-from swarm_consensus.runtime.mission_events import (
+from swarm_consensus.features.missions.messages import (
     MissionNotification,
     MissionRequest,
     MissionWatchRequest,
 )
+from swarm_consensus.features.missions.node.activities import OutcomeUnknown
+from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.missions.protocol.operations import BeginMission
+from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.missions import Delivery, Mission, Registry
+from swarm_consensus.nodes.robot_settings import RobotSettings, settings_of
+from swarm_consensus.runtime.config import SECOND
+from swarm_consensus.runtime.events import Output
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.synthetic_beliefs import watch
 

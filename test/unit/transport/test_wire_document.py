@@ -8,9 +8,9 @@ from pathlib import Path
 import re
 
 from swarm_consensus.features.agreed.protocol.coin import coin_name
+from swarm_consensus.features.missions.protocol.events import COMMANDS, FACTS
+from swarm_consensus.features.missions.protocol.operations import OPERATIONS
 from swarm_consensus.protocols.fusion.messages import RelayItem
-from swarm_consensus.protocols.missions.events import COMMANDS, FACTS
-from swarm_consensus.protocols.missions.operations import OPERATIONS
 from swarm_consensus.protocols.raft.entry import Entry, EntryKind
 from swarm_consensus.protocols.raft.messages import AppendEntries
 from swarm_consensus.runtime.evidence_exchange import BODIES, Evidence

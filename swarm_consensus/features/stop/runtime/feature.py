@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from swarm_consensus.decision.replicated import EXPIRED
 from swarm_consensus.decision.types import Status
+from swarm_consensus.features.missions.protocol.operations import PAUSE_FORMAT
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,
@@ -34,7 +35,6 @@ from swarm_consensus.features.stop.protocol.releases import (
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 from swarm_consensus.features.stop.runtime.routes import StopRoutes
 from swarm_consensus.protocols.gossip.swim.messages import Ping
-from swarm_consensus.protocols.missions.operations import PAUSE_FORMAT
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.core import Core
 from swarm_consensus.runtime.events import Notice, Output

@@ -9,8 +9,8 @@ from __future__ import annotations
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.runtime.goal_journal import GoalJournal
-from swarm_consensus.runtime.mission_activities import ActivityHost
+from swarm_consensus.features.missions.runtime.activities import ActivityHost
+from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.stops import StopStorm
 

@@ -1,0 +1,1 @@
+"""Missions; see README.md."""

@@ -1,0 +1,1 @@
+"""Runs the code of a mission from its history."""

@@ -1,0 +1,21 @@
+"""One run of a mission: its engine, lifecycle and signals."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine
+from typing import Any
+
+from swarm_consensus.features.missions.engine.commands import Engine
+from swarm_consensus.features.missions.engine.course import Course
+from swarm_consensus.features.missions.engine.signals import Signals
+
+
+class MissionExecution(Engine):
+    """The engine with its lifecycle and signals; see `Engine` for the parameters."""
+
+    def __init__(
+        self, function: Callable[[Any, Any], Coroutine[Any, Any, object]], mission_id: str
+    ) -> None:
+        super().__init__(function, mission_id)
+        self.course = Course(self)
+        self.signals = Signals(self, self.course)

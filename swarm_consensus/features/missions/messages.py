@@ -1,0 +1,243 @@
+"""Runtime inputs and outputs of missions."""
+
+from __future__ import annotations
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.missions.protocol.events import MissionStatus, Recorded
+from swarm_consensus.features.missions.protocol.operations import (
+    BeginMission,
+    CancelMission,
+    EndKind,
+    ForgetMission,
+    MissionResult,
+    Signal,
+)
+from swarm_consensus.protocols.values import value
+from swarm_consensus.runtime.feature_values import FeatureInput, FeatureOutput
+
+UserOperation = BeginMission | Signal | CancelMission | ForgetMission
+
+
+@value
+class MissionRequest(FeatureInput):
+    """Local request to start, signal, cancel or forget a mission."""
+
+    key: int
+    operation: UserOperation
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class MissionsRequest(FeatureInput):
+    """
+    Request for the current local state of missions.
+
+    :param mission: mission name; '' selects all missions that start with `prefix`.
+    :param history_from: for one mission, the zero-based index of the first history event; for
+        several, the index of the first mission.
+    """
+
+    key: int
+    mission: str
+    prefix: str
+    history_from: int
+    count_max: int
+
+
+@value
+class MissionQueryRequest(FeatureInput):
+    """Local request to query a mission's code."""
+
+    key: int
+    mission: str
+    name: str
+    argument: bytes
+
+
+@value
+class MissionWatchRequest(FeatureInput):
+    """
+    Local request to watch a mission until it ends.
+
+    :param mission: mission name; '' watches all future changes of all missions.
+    """
+
+    key: int
+    mission: str
+
+
+@value
+class MissionWatchCancelled(FeatureInput):
+    """Cancellation of a mission watch."""
+
+    key: int
+
+
+@value
+class ActivityKey:
+    """
+    Identifier of an attempt running on this robot.
+
+    :param lease: lease of this boot under which the attempt was started.
+    """
+
+    mission: str
+    run: int
+    activity: int
+    attempt: int
+    lease: int
+
+
+@value
+class ActivityEnded(FeatureInput):
+    """Report that a local attempt has ended."""
+
+    attempt: ActivityKey
+    end: EndKind
+    result: bytes = b''
+    kind: str = ''
+    message: str = ''
+
+
+@value
+class ActivityHeartbeat(FeatureInput):
+    """Heartbeat of a local attempt."""
+
+    attempt: ActivityKey
+    details: bytes
+
+
+@value
+class OrphanGoals(FeatureInput):
+    """Number of action goals that may still be running although their steps have ended."""
+
+    count: int
+
+
+MissionInput = (
+    MissionRequest
+    | MissionsRequest
+    | MissionQueryRequest
+    | MissionWatchRequest
+    | MissionWatchCancelled
+    | ActivityEnded
+    | ActivityHeartbeat
+)
+
+
+@value
+class MissionResponse(FeatureOutput):
+    """
+    Response to a MissionRequest.
+
+    :param result: result of the operation, if it was committed.
+    """
+
+    key: int
+    status: Status
+    reason: str
+    result: MissionResult | None = None
+
+
+@value
+class MissionView:
+    """
+    State of a mission as seen by this robot.
+
+    :param reason: why the mission is NONDETERMINISTIC, failed or was cancelled.
+    :param kind: error type, if the mission failed.
+    :param result: result, if the mission completed.
+    :param under_way: name, attempt and robot of each activity in progress.
+    :param length: number of events in the history.
+    """
+
+    mission: str
+    name: str
+    status: MissionStatus
+    run: int
+    worker: str
+    epoch: int
+    parent: str
+    cancel_asked: bool
+    reason: str
+    kind: str
+    result: bytes
+    under_way: tuple[tuple[str, int, str], ...]
+    length: int
+
+
+@value
+class MissionsResponse(FeatureOutput):
+    """
+    Response to a MissionsRequest.
+
+    :param history: history events, if a single mission was requested.
+    :param more: whether more missions or events follow.
+    :param reason: why this robot cannot list missions; '' if it can.
+    """
+
+    key: int
+    index: int
+    missions: tuple[MissionView, ...]
+    history: tuple[Recorded, ...] = ()
+    more: bool = False
+    reason: str = ''
+
+
+@value
+class MissionQueryResponse(FeatureOutput):
+    """
+    Response to a MissionQueryRequest, with the answer of the mission's code.
+
+    :param reason: why the query failed; '' on success.
+    """
+
+    key: int
+    answer: bytes
+    reason: str
+
+
+@value
+class MissionNotification(FeatureOutput):
+    """
+    Mission state sent to a watcher; `view` is None if the mission does not exist.
+
+    No notification follows once the mission has ended.
+    """
+
+    key: int
+    view: MissionView | None
+
+
+@value
+class ActivityJob(FeatureOutput):
+    """
+    Request to run an attempt of an activity on this robot now.
+
+    :param token: idempotency key, equal for all attempts.
+    :param repeated: whether the outcome of an earlier attempt is unknown.
+    :param beat: details from the last heartbeat of an earlier attempt; b'' if there are none.
+    """
+
+    attempt: ActivityKey
+    name: str
+    input: bytes
+    token: str
+    repeated: bool
+    beat: bytes
+
+
+@value
+class ActivityStop(FeatureOutput):
+    """Request to stop a local attempt; its outcome must still be reported."""
+
+    attempt: ActivityKey
+    reason: str
+
+
+@value
+class StoppedNotification(FeatureOutput):
+    """Notifies activities of the stops active on this robot; '' once there are none."""
+
+    stopped: str

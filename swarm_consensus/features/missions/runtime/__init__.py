@@ -1,0 +1,1 @@
+"""Runtime behaviour of missions. Imports no ROS."""

@@ -1,0 +1,398 @@
+"""
+Runs the missions for which this robot is the worker, and takes over unclaimed ones.
+
+The worker, the history and the activities to start are all read from the replicated state after
+each change. This robot only proposes changes, which take effect once they appear in the state. The
+code is driven by the history alone, so two robots that both believe they are the worker propose the
+same events, and only the one with the higher epoch succeeds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+import hashlib
+from typing import get_args
+
+from swarm_consensus.decision.replicated import Applied, Outcome
+from swarm_consensus.features.missions.engine.errors import NonDeterminismError
+from swarm_consensus.features.missions.engine.interpreter import Interpreter
+from swarm_consensus.features.missions.engine.registry import MissionCode
+from swarm_consensus.features.missions.messages import (
+    ActivityEnded,
+    ActivityHeartbeat,
+    ActivityKey,
+    MissionInput,
+    OrphanGoals,
+)
+from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT
+from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
+from swarm_consensus.features.missions.protocol.events import (
+    ActivityScheduled,
+    MissionCommandEvent,
+    MissionStatus,
+    event_bytes,
+)
+from swarm_consensus.features.missions.protocol.operations import (
+    AppendCommands,
+    ClaimMission,
+    Halt,
+    MissionResult,
+    MissionResultStatus,
+)
+from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
+from swarm_consensus.features.missions.runtime.activities import ActivityHost
+from swarm_consensus.features.missions.runtime.lease import MissionLease
+from swarm_consensus.features.missions.runtime.pauses import MissionPauses
+from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
+from swarm_consensus.features.missions.runtime.robots import MissionRobots
+from swarm_consensus.runtime.config import MILLISECOND, SECOND
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Notice, Output
+from swarm_consensus.runtime.features import Feature, ticks_until
+from swarm_consensus.transport.errors import EncodeError
+
+# Limits of one append to a mission, which must fit into a frame.
+BATCH_EVENTS_MAX = 64
+BATCH_BYTES_MAX = 24_000
+# Maximum number of history events per step, so that a replay does not block the robot.
+REPLAY_EVENTS_MAX = 2_000
+RETRY_NS = SECOND // 5
+# Delay between successive robots' attempts to claim free work.
+TURN_NS = 300 * MILLISECOND
+TURNS_MAX_NS = 2 * SECOND
+
+
+# After these results, the state determines the next step.
+_SEEN = (MissionResultStatus.DONE, MissionResultStatus.CONFLICT)
+
+
+class _Local:
+    """A mission for which this robot is the worker."""
+
+    __slots__ = ('code', 'epoch', 'interpreter', 'retry_ns', 'run', 'under_way')
+
+    def __init__(self, row: MissionRow, code: MissionCode) -> None:
+        self.code = code
+        self.run = row.run
+        self.epoch = row.epoch
+        self.interpreter = Interpreter(code.function, row.mission)
+        self.under_way = False
+        self.retry_ns = 0
+
+
+class MissionFeature(Feature):
+    """Runtime feature for missions; without mission code it only serves local requests."""
+
+    requests = get_args(MissionInput)
+    requests_at_boot = (OrphanGoals,)
+    rounds_max = 16
+
+    def __init__(self, core: Core) -> None:
+        config, state, proposals = core.config, core.state, core.proposals
+        registry = core.missions
+        self._robot = config.robot
+        self._tick_ns = config.tick_ns
+        self._state = state
+        self._registry = registry
+        self._trail = core.deciding.trail
+        self._members = core.members
+        self._log_members = core.log_members
+        self._proposals = proposals
+        self._lease = MissionLease(proposals, config.mission_lease_ns)
+        self._activities = ActivityHost(core, self._lease)
+        self._pauses = MissionPauses(core, self._interpreter)
+        self._orphan_goals = 0
+        self._interlock = core.interlock
+        core.interlock.on_change = self._activities.stop_changed
+        core.interlock.busy = lambda: bool(self._orphan_goals or self._activities.moving())
+        self._robots = MissionRobots(config.robot, core.searches, self._lease, proposals)
+        self._requests = MissionRequests(
+            config,
+            state,
+            proposals,
+            registry,
+            core.log_members,
+            self._interpreter,
+            self._pauses.reason,
+        )
+        self._locals: dict[str, _Local] = {}
+        # Missions to revisit even though they have not changed.
+        self._unfinished: dict[str, None] = {}
+        # Time since which each mission, or one of its activities, has been free to claim.
+        self._free_ns: dict[str, int] = {}
+        self._claiming: set[str] = set()
+        self._works = bool(registry.missions or registry.activities)
+        # Missions for which this robot is the worker or has work to do.
+        self._mine: set[str] = set()
+        self._replayed = 0
+        self.dormant = not state.missions.used
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return 1 while work is pending, otherwise the ticks until the next lease renewal."""
+        if (
+            self._unfinished
+            or self._activities.waits
+            or self._robots.waits
+            or self._free_ns
+            or (self._interlock.stopped and self._needs_lease)
+            or self._state.missions.was_touched
+        ):
+            return 1
+        due_ns = self._lease.due_ns if self._needs_lease else None
+        return ticks_until(due_ns, now_ns, self._tick_ns)
+
+    def _interpreter(self, row: MissionRow) -> Interpreter | None:
+        """Return a mission's local interpreter if it has processed the whole history."""
+        local = self._locals.get(row.mission)
+        if local is None or local.run != row.run:
+            return None
+        interpreter = local.interpreter
+        whole = interpreter.position >= len(row.history) and interpreter.problem is None
+        return interpreter if whole else None
+
+    # -- inputs ------------------------------------------------------------------------------------
+
+    def handle(
+        self, request: MissionInput | OrphanGoals, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Process an input from a local user or activity."""
+        if isinstance(request, ActivityEnded):
+            self._activities.ended(request)
+        elif isinstance(request, OrphanGoals):
+            self._orphan_goals = request.count
+        elif isinstance(request, ActivityHeartbeat):
+            self._activities.beat(request)
+        else:
+            self._requests.ask(request, self._lease.lease, now_ns, outputs)
+
+    def needs_time(self) -> bool:
+        """Return whether any mission has a pending timer."""
+        return self._state.missions.timers.any
+
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Leave the dormant state when the first mission appears."""
+        self.dormant = not self._state.missions.used
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Handle the installation of a snapshot."""
+        self.dormant = not self._state.missions.used
+        self._requests.installed(outputs)
+        # Missions that ended or were forgotten in the meantime produce no other notification.
+        for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:
+            if mission not in self._state.missions.running:
+                self._let_go(mission)
+
+    # -- every step -------------------------------------------------------------------------------
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Run the due work."""
+        missions = self._state.missions
+        touched = missions.take_touched()
+        if touched:
+            self._requests.touched(touched, outputs)
+            self._trail.touched(missions, touched)
+        if not self._works:
+            return
+        if not (missions.running or touched or self._locals or self._activities.any):
+            return
+        if self._needs_lease:
+            self._lease.hold(now_ns)
+        looked_at = dict.fromkeys(touched)
+        looked_at.update(self._unfinished)
+        looked_at.update(dict.fromkeys(self._free_ns))
+        self._unfinished.clear()
+        self._replayed = 0
+        for mission in looked_at:
+            row = missions.running.get(mission)
+            if row is None:
+                self._let_go(mission)
+            else:
+                self._look(row, now_ns, outputs)
+        self._activities.step(now_ns, outputs)
+        self._robots.step(now_ns)
+        if ticked and self._interlock.stopped:
+            self._pauses.step(now_ns)
+        if self._needs_lease and not self._lease.lease:
+            self._lease.hold(now_ns)
+
+    @property
+    def _needs_lease(self) -> bool:
+        return bool(self._mine or self._activities.any or self._robots.needs_lease)
+
+    def _look(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
+        self._end_old_leases(row)
+        mission, lease = row.mission, self._lease.lease
+        mine = row.worker == self._robot and row.lease == lease != 0
+        if mine and row.status is MissionStatus.RUNNING:
+            self._work_on(row, now_ns, outputs)
+        else:
+            self._drop(mission)
+        code = self._registry.mission(row.name)
+        if row.status is MissionStatus.NONDETERMINISTIC:
+            free = code is not None and code.fingerprint not in row.codes
+        else:
+            free = code is not None and not row.lease
+        open_to_all = any(
+            activity.scheduled.robot == ANY_ROBOT
+            and activity.state is ActivityState.READY
+            and self._activities.has(activity.scheduled.name)
+            for activity in row.activities.values()
+        )
+        if not free and not open_to_all:
+            self._free_ns.pop(mission, None)
+        else:
+            self._free_ns.setdefault(mission, now_ns)
+        if row.worker == self._robot or free or self._activities.wanted(row):
+            self._mine.add(mission)
+        else:
+            self._mine.discard(mission)
+        turn_ns = self._free_ns.get(mission, now_ns) + self._turn(mission, now_ns)
+        if free and code is not None and lease and now_ns >= turn_ns:
+            self._claim(row, lease, code)
+        self._robots.look(row)
+        if row.activities:
+            held = self._activities.look(row, now_ns, turn_ns)
+            self._activities.begun(row, now_ns, outputs)
+            if self._activities.wanted(row) and (
+                held or self._activities.room <= 0 or not self._lease.sure(now_ns)
+            ):
+                self._unfinished[mission] = None
+
+    def _turn(self, mission: str, now_ns: int) -> int:
+        """Return this robot's delay before claiming free work, staggered to avoid conflicts."""
+        there = {self._robot, *self._log_members.among(self._members.alive(now_ns))}
+        ranks = sorted(there, key=lambda robot: _rank(mission, robot))
+        return min(ranks.index(self._robot) * TURN_NS, TURNS_MAX_NS)
+
+    def _end_old_leases(self, row: MissionRow) -> None:
+        """Revoke the leases left by an earlier boot of this robot."""
+        if row.worker == self._robot and row.lease and not self._lease.known(row.lease):
+            self._lease.end(row.lease)
+        for activity in row.activities.values():
+            ours = activity.robot == self._robot and activity.lease
+            if ours and not self._lease.known(activity.lease):
+                self._lease.end(activity.lease)
+
+    def _claim(self, row: MissionRow, lease: int, code: MissionCode) -> None:
+        mission = row.mission
+        if mission in self._claiming:
+            return
+        self._claiming.add(mission)
+
+        def ended(outcome: Outcome | None) -> None:
+            self._claiming.discard(mission)
+            # The state shows who won the claim; if the mission is still free, try again in turn.
+            self._free_ns.pop(mission, None)
+            self._unfinished[mission] = None
+
+        claim = ClaimMission(mission, row.epoch, self._robot, lease, code.fingerprint)
+        self._proposals.propose(MISSIONS, claim, ended)
+
+    def _work_on(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
+        """Run a mission's code to the end of its history and propose its commands."""
+        mission = row.mission
+        local = self._locals.get(mission)
+        if local is None or local.run != row.run or local.epoch != row.epoch:
+            self._drop(mission)
+            code = self._registry.mission(row.name)
+            if code is None:
+                # This robot lacks the code, e.g. of a child mission; other robots may have it.
+                return
+            local = self._locals[mission] = _Local(row, code)
+        interpreter = local.interpreter
+        before = interpreter.position
+        whole = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))
+        self._replayed += interpreter.position - before
+        if not whole:
+            self._unfinished[mission] = None
+            return
+        if local.under_way:
+            return
+        if now_ns < local.retry_ns:
+            self._unfinished[mission] = None
+            return
+        if interpreter.problem is not None:
+            reason = str(interpreter.problem)[:MESSAGE_CHARACTERS_MAX]
+            outputs.append(Notice(f"mission '{mission}' was stopped: {reason}", warning=True))
+            halt = Halt(mission, row.epoch, local.code.fingerprint, reason)
+            self._propose(mission, local, halt, now_ns)
+            return
+        pending = interpreter.pending
+        if pending:
+            self._append(row, local, pending, now_ns)
+
+    def _append(
+        self, row: MissionRow, local: _Local, pending: Sequence[MissionCommandEvent], now_ns: int
+    ) -> None:
+        events: list[MissionCommandEvent] = []
+        begun: list[int] = []
+        size = 0
+        room = self._activities.room if self._lease.sure(now_ns) else 0
+        for event in pending[:BATCH_EVENTS_MAX]:
+            size += event_bytes(event)
+            if events and size > BATCH_BYTES_MAX:
+                break
+            events.append(event)
+            if (
+                isinstance(event, ActivityScheduled)
+                and event.robot in ('', ANY_ROBOT, self._robot)
+                and len(begun) < room
+                and self._activities.has(event.name)
+                and self._activities.may_start(event.name, now_ns)
+            ):
+                begun.append(event.number)
+        append = AppendCommands(
+            row.mission,
+            row.epoch,
+            local.interpreter.commands,
+            len(row.history),
+            tuple(events),
+            tuple(begun),
+        )
+        keys = [ActivityKey(row.mission, row.run, number, 1, self._lease.lease) for number in begun]
+        try:
+            self._propose(row.mission, local, append, now_ns, keys)
+            self._activities.reserve(keys)
+        except EncodeError as error:
+            # The code's command cannot be serialized; another version of the code may succeed.
+            local.under_way = False
+            local.interpreter.stop(NonDeterminismError(events[0].__class__.__name__, 0, str(error)))
+            self._unfinished[row.mission] = None
+
+    def _propose(
+        self,
+        mission: str,
+        local: _Local,
+        operation: AppendCommands | Halt,
+        now_ns: int,
+        begun: Sequence[ActivityKey] = (),
+    ) -> None:
+        local.under_way = True
+
+        def ended(outcome: Outcome | None) -> None:
+            local.under_way = False
+            done = isinstance(outcome, MissionResult) and (
+                outcome.status is MissionResultStatus.DONE
+            )
+            self._activities.reserved(begun, done, now_ns)
+            if not isinstance(outcome, MissionResult) or outcome.status not in _SEEN:
+                local.retry_ns = now_ns + RETRY_NS
+            self._unfinished[mission] = None
+
+        self._proposals.propose(MISSIONS, operation, ended)
+
+    def _drop(self, mission: str) -> None:
+        local = self._locals.pop(mission, None)
+        if local is not None:
+            local.interpreter.close()
+
+    def _let_go(self, mission: str) -> None:
+        self._drop(mission)
+        self._free_ns.pop(mission, None)
+        self._claiming.discard(mission)
+        self._mine.discard(mission)
+        self._robots.drop(mission)
+
+
+def _rank(mission: str, robot: str) -> bytes:
+    return hashlib.blake2b(f'{mission}\0{robot}'.encode(), digest_size=8).digest()

@@ -1,0 +1,269 @@
+"""Serves local requests to start, signal, cancel, query and watch missions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import replace
+
+from swarm_consensus.decision.replicated import EXPIRED, ReplicatedState
+from swarm_consensus.decision.types import MissionCommand
+from swarm_consensus.features.missions.engine.errors import MissionError
+from swarm_consensus.features.missions.engine.interpreter import Interpreter
+from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.missions.messages import (
+    MissionNotification,
+    MissionQueryRequest,
+    MissionQueryResponse,
+    MissionRequest,
+    MissionResponse,
+    MissionsRequest,
+    MissionsResponse,
+    MissionView,
+    MissionWatchCancelled,
+    MissionWatchRequest,
+)
+from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
+from swarm_consensus.features.missions.protocol.events import (
+    MissionCancelled,
+    MissionCompleted,
+    MissionFailed,
+    MissionStatus,
+)
+from swarm_consensus.features.missions.protocol.operations import (
+    BeginMission,
+    MissionResult,
+    MissionResultStatus,
+    Operation,
+)
+from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.runtime.config import RuntimeConfig
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.log_members import LogMembers
+from swarm_consensus.runtime.proposals import OperationKind, Proposals
+
+WATCHES_MAX = 1024
+# Maximum number of items in one response.
+MISSIONS_COUNT_MAX = 1_000
+HISTORY_COUNT_MAX = 1_000
+
+REASONS = {
+    MissionResultStatus.EXISTS: 'there is a mission of this name; forget it first, or take another',
+    MissionResultStatus.NOT_FOUND: 'there is no mission of this name',
+    MissionResultStatus.CLOSED: 'the mission has ended',
+    MissionResultStatus.FENCED: 'another robot is its worker',
+    MissionResultStatus.CONFLICT: 'the mission has not ended',
+    MissionResultStatus.FULL: 'there is no room: too many missions, or too long a history',
+    MissionResultStatus.INVALID: 'the name of a mission, or of its code, is empty',
+    MissionResultStatus.SESSION_EXPIRED: EXPIRED,
+}
+
+
+def _command(request_id: str, operation: Operation, acked: int, base_index: int) -> MissionCommand:
+    return MissionCommand(request_id, acked, base_index, operation)
+
+
+MISSIONS = OperationKind(
+    _command, MissionResponse, MissionResult, MissionResultStatus.DONE, REASONS
+)
+
+Request = (
+    MissionRequest
+    | MissionsRequest
+    | MissionQueryRequest
+    | MissionWatchRequest
+    | MissionWatchCancelled
+)
+
+
+class MissionRequests:
+    """
+    Handler of one robot's mission requests.
+
+    :param registry: the robot's mission code.
+    :param running: returns a mission's interpreter if the mission runs on this robot.
+    :param paused: returns the stop that pauses a mission, if any.
+    """
+
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        state: ReplicatedState,
+        proposals: Proposals,
+        registry: Registry,
+        log_members: LogMembers,
+        running: Callable[[MissionRow], Interpreter | None],
+        paused: Callable[[MissionRow], str],
+    ) -> None:
+        self._config = config
+        self._state = state
+        self._proposals = proposals
+        self._registry = registry
+        self._log_members = log_members
+        self._running = running
+        self._paused = paused
+        self._watches: dict[int, str] = {}
+
+    def ask(self, request: Request, lease: int, now_ns: int, outputs: list[Output]) -> None:
+        """
+        Accept a request, or respond to it immediately.
+
+        :param lease: this robot's lease; the robot runs a mission that it starts if it has the
+            code.
+        """
+        if isinstance(request, MissionRequest):
+            self._change(request, lease, now_ns, outputs)
+        elif isinstance(request, MissionsRequest):
+            outputs.append(self._look(request))
+        elif isinstance(request, MissionQueryRequest):
+            outputs.append(self._query(request))
+        elif isinstance(request, MissionWatchCancelled):
+            self._watches.pop(request.key, None)
+        else:
+            if len(self._watches) < WATCHES_MAX:
+                self._watches[request.key] = request.mission
+            if request.mission:
+                self._tell(request.key, request.mission, outputs)
+
+    def _change(
+        self, request: MissionRequest, lease: int, now_ns: int, outputs: list[Output]
+    ) -> None:
+        operation = request.operation
+        if isinstance(operation, BeginMission) and lease and self._registry.mission(operation.name):
+            operation = replace(operation, robot=self._config.robot, lease=lease)
+            request = replace(request, operation=operation)
+        self._proposals.request(MISSIONS, request, now_ns, outputs)
+
+    def installed(self, outputs: list[Output]) -> None:
+        """Notify the watchers after a snapshot was installed."""
+        for key, mission in tuple(self._watches.items()):
+            if mission:
+                self._tell(key, mission, outputs)
+
+    # -- reads and watches -------------------------------------------------------------------------
+
+    def touched(self, missions: Collection[str], outputs: list[Output]) -> None:
+        """Notify the watchers of the changed missions."""
+        if self._watches:
+            those = frozenset(missions)
+            for key, mission in tuple(self._watches.items()):
+                if not mission:
+                    self._tell_all(key, missions, outputs)
+                elif mission in those:
+                    self._tell(key, mission, outputs)
+
+    def _tell_all(self, key: int, missions: Iterable[str], outputs: list[Output]) -> None:
+        for mission in missions:
+            row = self._state.missions.get(mission)
+            if row is not None:
+                outputs.append(MissionNotification(key, self._view(row)))
+
+    def _tell(self, key: int, mission: str, outputs: list[Output]) -> None:
+        row = self._state.missions.get(mission)
+        told = None if row is None else self._view(row)
+        outputs.append(MissionNotification(key, told))
+        if told is None or told.status.closed:
+            self._watches.pop(key, None)
+
+    def _look(self, request: MissionsRequest) -> MissionsResponse:
+        missions, index = self._state.missions, self._state.index
+        if reason := self._log_members.guest_reason:
+            return MissionsResponse(request.key, index, (), reason=reason)
+        if request.mission:
+            row = missions.get(request.mission)
+            if row is None:
+                return MissionsResponse(request.key, index, ())
+            first = request.history_from
+            last = first + min(request.count_max, HISTORY_COUNT_MAX)
+            history = tuple(row.history[first:last])
+            more = last < len(row.history)
+            return MissionsResponse(request.key, index, (self._view(row),), history, more)
+        count_max = min(request.count_max, MISSIONS_COUNT_MAX)
+        rows = [row for row in missions.rows() if row.mission.startswith(request.prefix)]
+        last = request.history_from + count_max
+        found = tuple([self._view(row) for row in rows[request.history_from : last]])
+        return MissionsResponse(request.key, index, found, more=last < len(rows))
+
+    def _view(self, row: MissionRow) -> MissionView:
+        """Return a mission's state, with the reason if it may be blocked indefinitely."""
+        seen = view(row)
+        if row.status is not MissionStatus.RUNNING:
+            return seen
+        if paused := self._paused(row):
+            return replace(seen, reason=paused)
+        if not row.lease and self._registry.mission(row.name) is None:
+            known = ', '.join(self._registry.missions) or 'none'
+            reason = (
+                f"it waits for a robot that has the code '{row.name}'; robot "
+                f'{self._config.robot} has: {known}'
+            )
+            return replace(seen, reason=reason)
+        for _, activity in sorted(row.activities.items()):
+            robot = activity.scheduled.robot
+            looks = activity.scheduled.name == ROBOT_ACTIVITY and activity.attempt == 1
+            if looks and not activity.robot:
+                duties = ', '.join(self._state.tasks.duties) or 'none'
+                reason = f'it looks for a robot; those that take tasks: {duties}'
+                return replace(seen, reason=reason)
+            if robot not in ('', ANY_ROBOT, *self._log_members.robots):
+                name = activity.scheduled.name
+                reason = f"activity '{name}' waits for '{robot}', which swarm.yaml does not name"
+                return replace(seen, reason=reason)
+        return seen
+
+    def _query(self, request: MissionQueryRequest) -> MissionQueryResponse:
+        row = self._state.missions.get(request.mission)
+        if row is None:
+            reason = self._log_members.guest_reason or REASONS[MissionResultStatus.NOT_FOUND]
+            return MissionQueryResponse(request.key, b'', reason)
+        code = self._registry.mission(row.name)
+        if code is None:
+            reason = f"this robot has no code of the mission '{row.name}'; ask one that has"
+            return MissionQueryResponse(request.key, b'', reason)
+        interpreter = self._running(row)
+        own = interpreter is None
+        if interpreter is None:
+            interpreter = Interpreter(code.function, row.mission)
+            interpreter.advance(row.history)
+        try:
+            if interpreter.problem is not None:
+                return MissionQueryResponse(request.key, b'', str(interpreter.problem))
+            return MissionQueryResponse(
+                request.key, interpreter.query(request.name, request.argument), ''
+            )
+        except MissionError as error:
+            return MissionQueryResponse(request.key, b'', str(error))
+        finally:
+            if own:
+                interpreter.close()
+
+
+def view(row: MissionRow) -> MissionView:
+    """Return the state of a mission."""
+    last = row.history[-1].event
+    reason, kind, result = row.reason, '', b''
+    if isinstance(last, MissionCompleted):
+        result = last.result
+    elif isinstance(last, MissionFailed):
+        kind, reason = last.kind, last.message
+    elif isinstance(last, MissionCancelled):
+        reason = last.message
+    return MissionView(
+        row.mission,
+        row.name,
+        row.status,
+        row.run,
+        row.worker,
+        row.epoch,
+        row.parent,
+        row.cancel_asked,
+        reason,
+        kind,
+        result,
+        tuple(
+            [
+                (activity.scheduled.name, activity.attempt, activity.robot)
+                for _, activity in sorted(row.activities.items())
+            ]
+        ),
+        len(row.history),
+    )

@@ -1,0 +1,31 @@
+"""Entries of `activities` that name a ROS action, and what is wrong with others."""
+
+from __future__ import annotations
+
+import pytest
+
+from swarm_consensus.action import RunMission
+from swarm_consensus.features.missions.node.action_types import action_of
+from swarm_consensus.missions import RegistryError
+
+TYPE = 'swarm_consensus/action/RunMission'
+
+
+@pytest.mark.parametrize(('more', 'field'), [('', ''), (' {input: $token}', 'input')])
+def test_an_entry_names_an_action_and_the_field_for_the_token(more: str, field: str) -> None:
+    found = f'action:/arm/work:{TYPE}{more}'
+    assert action_of(f'w={found}', 'w', found) == ('/arm/work', RunMission, field)
+
+
+@pytest.mark.parametrize(
+    ('found', 'reason'),
+    [
+        (f'action:work:{TYPE} {{input: 5}}', 'where a text of the goal is to get the token'),
+        (f'action:work:{TYPE} {{timeout: $token}}', "no text 'timeout'; there are: mission, name"),
+        ('action:work:swarm_consensus/action/None', 'there is no type'),
+    ],
+)
+def test_what_is_wrong_is_said_with_what_to_write(found: str, reason: str) -> None:
+    with pytest.raises(RegistryError) as caught:
+        action_of(f'w={found}', 'w', found)
+    assert reason in str(caught.value)

@@ -1,0 +1,269 @@
+"""A mission has a robot for a block: the nearest, kept through restarts, lost with a reason."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from random import Random
+from typing import Any
+
+import pytest
+from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.missions.engine.payload import unpack
+from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
+from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
+from swarm_consensus.features.tasks.messages import (
+    TaskEnded,
+    TaskGo,
+    TaskRequest,
+    TaskStop,
+    WorkerPause,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.missions import Delivery, Mission, Registry, RobotLostError, TimedOutError
+from swarm_consensus.runtime.config import SECOND
+
+STEPS = 5
+
+
+async def carry(mission: Mission, given: Any) -> object:
+    """Steps with one robot; from the begin with another one where that is lost."""
+    tried = []
+    while True:
+        try:
+            async with mission.robot(**given) as robot:
+                tried.append(robot.name)
+                for number in range(STEPS):
+                    await robot.activity('step', number, delivery=Delivery.IDEMPOTENT)
+                return tried
+        except RobotLostError as error:
+            tried.append(error.reason)
+
+
+async def impossible(mission: Mission, given: Any) -> object:
+    try:
+        async with mission.robot(at=(0, 0), capabilities=['fly'], schedule_to_start=3):
+            return 'it flies'
+    except TimedOutError as error:
+        return str(error)
+
+
+async def stubborn(mission: Mission, given: Any) -> object:
+    """Clean-up with a robot that is gone ends, too."""
+    async with mission.robot(at=(0, 0), patience=5) as robot:
+        try:
+            await robot.activity('step', 1)
+            await mission.wait_signal('never')
+        finally:
+            with mission.shield():
+                await robot.activity('step', 2)
+
+
+def code(robot: str) -> Registry:
+    def step(context: object, given: object) -> object:
+        return given
+
+    return Registry({f.__name__: f for f in (carry, impossible, stubborn)}, {'step': step})
+
+
+class Crew(MissionSwarm):
+    """Robots in a row, 10 m from one to the next, whose nodes say so every second."""
+
+    def __init__(self, robots: int = 3, seed: int = 1, **more: Any) -> None:
+        super().__init__(code, robots, seed, **more)
+        self.off_duty: set[str] = set()
+        self.paused: set[str] = set()
+        self._tell()
+        self.elect()
+        self.run(2)
+
+    def _tell(self) -> None:
+        for place, robot in enumerate(self.robots):
+            if self.world.up(robot):
+                worker = None if robot in self.off_duty else Worker(robot, 10.0 * place, 0.0)
+                update = WorkerPause() if robot in self.paused else WorkerUpdate(worker)
+                self.world.put(robot, update)
+        self.world.at(self.world.now_ns + SECOND, self._tell)
+
+    def result(self, mission: str) -> Any:
+        last = self.events(mission)[-1]
+        assert isinstance(last, MissionCompleted), last
+        return unpack(last.result, 'the result')
+
+    def ran(self, mission: str) -> list[str]:
+        """Which robots carried out steps of a mission, in order."""
+        jobs = [robot for _, robot, job in self.jobs if job.attempt.mission == mission]
+        return list(dict.fromkeys(jobs))
+
+
+@pytest.mark.parametrize('place', [0, 1, 2])
+def test_the_nearest_robot_does_all_of_it(place: int) -> None:
+    crew = Crew()
+    crew.begin('r1', 'm', 'carry', {'at': [10.0 * place + 1, 0]})
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == [f'r{place + 1}'] == crew.ran('m')
+
+
+def test_a_robot_is_with_one_mission_and_with_no_task_meanwhile() -> None:
+    crew = Crew(takes_ms=300)
+    for number in range(6):
+        crew.begin('r1', f'm{number}', 'carry', {'at': [0, 0]})
+    crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0, worth=9.0)), 't', SECOND))
+    for number in range(6):
+        assert crew.finish(f'm{number}') is MissionStatus.COMPLETED
+    spans: dict[str, list[tuple[int, int]]] = defaultdict(list)
+    for number in range(6):
+        (robot,) = crew.ran(f'm{number}')
+        times = [t for t, _, job in crew.jobs if job.attempt.mission == f'm{number}']
+        spans[robot].append((min(times), max(times)))
+    assert len(spans) == 3, 'all of them help'
+    for robot, found in spans.items():
+        found += [(t, t) for t, r, o in crew.told if r == robot and isinstance(o, TaskGo)]
+        found.sort()
+        assert all(one[1] < two[0] for one, two in zip(found, found[1:], strict=False)), found
+
+
+@pytest.mark.parametrize('victim', ['robot', 'leader', 'worker'])
+def test_a_restart_of_anybody_changes_nothing(victim: str) -> None:
+    crew = Crew(seed=3, takes_ms=400)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.run_until(lambda: len(crew.jobs) == 2)
+    row = crew.row('m')
+    assert row is not None and crew.ran('m') == ['r3']
+    fallen = {'robot': 'r3', 'leader': crew.leader, 'worker': row.worker}[victim]
+    crew.world.crash(fallen)
+    crew.run(2)
+    crew.world.start(fallen)
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == ['r3'] == crew.ran('m')
+
+
+def test_a_robot_that_stays_away_is_given_up_and_another_one_found() -> None:
+    crew = Crew(takes_ms=400)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': 10})
+    crew.run_until(lambda: len(crew.jobs) == 2)
+    crew.world.crash('r3')
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == ['r3', 'it has been away for 10 s', 'r2']
+
+
+def test_a_robot_that_goes_off_duty_is_given_back() -> None:
+    crew = Crew(takes_ms=400)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.run_until(lambda: len(crew.jobs) == 2)
+    crew.off_duty.add('r3')
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == ['r3', 'it is off duty', 'r2']
+
+
+def paused_in_a_mission(patience: float) -> Crew:
+    crew = Crew(takes_ms=5000)
+    crew.run(5)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': patience})
+    crew.run_until(lambda: crew.jobs)
+    crew.paused.add('r3')
+    return crew
+
+
+@pytest.mark.parametrize(
+    ('pause_s', 'off_duty', 'result'),
+    [
+        (8, set(), ['r3']),
+        (8, {'r3'}, ['r3', 'it is off duty', 'r2']),
+        (20, set(), ['r3', 'it has been away for 10 s', 'r2']),
+    ],
+)
+def test_a_mission_waits_for_a_paused_robot_within_its_patience(
+    pause_s: float, off_duty: set[str], result: list[str]
+) -> None:
+    crew = paused_in_a_mission(10)
+    crew.run(pause_s)
+    crew.paused, crew.off_duty = set(), off_duty
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == result
+
+
+@pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
+def test_a_stop_uses_up_no_patience(patience: float, before_s: float) -> None:
+    crew = paused_in_a_mission(patience)
+    crew.run(before_s)
+    crew.world.put('r1', StopRequest(1, True, 0))
+    crew.run(20)
+    crew.world.put('r1', ReleaseRequest(2, (), '', 2 * SECOND))
+    crew.run(1)
+    crew.paused.clear()
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == ['r3']
+
+
+def test_a_paused_robot_keeps_its_task_until_it_reports_that_it_has_stopped() -> None:
+    crew = Crew()
+    crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
+    crew.run_until(lambda: crew.outputs('r1', TaskGo))
+    crew.paused.add('r1')
+    crew.run(15)
+    assert not crew.outputs('r2', TaskGo)
+    (stop,) = crew.outputs('r1', TaskStop)
+    crew.world.put('r1', TaskEnded('t', stop.award, ReportKind.STOPPED))
+    crew.run(3)
+    assert crew.outputs('r2', TaskGo)
+
+
+def test_nobody_is_found_in_time() -> None:
+    """Meanwhile the mission says what it waits for."""
+    crew = Crew()
+    crew.begin('r1', 'm', 'impossible')
+    crew.run(1)
+    crew.world.put('r2', MissionsRequest(1, 'm', '', 0, 10))
+    (answer,) = crew.outputs('r2', MissionsResponse)
+    assert answer.missions[0].reason == 'it looks for a robot; those that take tasks: r1, r2, r3'
+    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.result('m') == 'no robot was found in time'
+
+
+def test_a_mission_that_is_cancelled_gives_its_robot_back() -> None:
+    crew = Crew(takes_ms=400)
+    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.run_until(lambda: len(crew.jobs) == 2)
+    crew.cancel('r2', 'm')
+    assert crew.finish('m') is MissionStatus.CANCELLED
+    crew.begin('r1', 'n', 'carry', {'at': [21, 0]})
+    assert crew.finish('n') is MissionStatus.COMPLETED
+    assert crew.result('n') == ['r3']
+
+
+def test_clean_up_does_not_wait_for_a_robot_that_is_gone() -> None:
+    crew = Crew()
+    crew.begin('r2', 'm', 'stubborn')
+    crew.run_until(lambda: len(crew.jobs) == 1)
+    crew.run(1)
+    crew.world.crash('r1')
+    crew.run(1)
+    crew.cancel('r2', 'm')
+    assert crew.finish('m') is MissionStatus.FAILED
+    crew.run(1)
+
+
+@seeds(3)
+def test_whatever_happens_each_block_has_one_robot(seed: int) -> None:
+    """Robots fall and come back; every mission ends, and its last robot did all of its steps."""
+    crew = Crew(4, seed, takes_ms=200)
+    random = Random(seed)
+    for number in range(8):
+        crew.begin('r1', f'm{number}', 'carry', {'at': [10 * (number % 4), 1], 'patience': 8})
+    for _ in range(12):
+        crew.run(random.uniform(0.2, 2.0))
+        victim = random.choice(crew.robots)
+        if crew.world.up(victim) and all(map(crew.world.up, crew.robots)):
+            crew.world.crash(victim)
+            crew.run(random.uniform(0.2, 6.0))
+            crew.world.start(victim)
+    for number in range(8):
+        mission = f'm{number}'
+        assert crew.finish(mission, 200) is MissionStatus.COMPLETED, f'seed {seed}'
+        robots = [each for each in crew.result(mission) if each in crew.robots]
+        assert set(crew.ran(mission)) <= set(robots), f'seed {seed}: {mission}'

@@ -1,0 +1,130 @@
+"""Missions during a stop of all robots, on virtual time."""
+
+import pytest
+from swarm_testing.mission_swarm import MissionSwarm
+
+from swarm_consensus.features.missions.engine.registry import RegistryError
+from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
+from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
+from swarm_consensus.missions import Delivery, Registry, Retry
+from swarm_consensus.runtime.config import SECOND
+
+
+async def step(mission, options):
+    await mission.activity('move', retry=Retry(attempts_max=1), **options)
+
+
+async def once(mission, _):
+    await mission.activity('move', delivery=Delivery.AT_MOST_ONCE)
+
+
+async def parent(mission, _):
+    await mission.within(8, mission.child('step', {}))
+
+
+async def chat(mission, _):
+    moving = mission.activity('move')
+    await mission.sleep(2)
+    await mission.activity('say')
+    await moving
+
+
+def code(_robot):
+    missions = {each.__name__: each for each in (step, once, parent, chat)}
+    return Registry(missions, dict.fromkeys(('move', 'say'), lambda context, given: None))
+
+
+class Fleet(MissionSwarm):
+    def __init__(self, takes_ms=3000, **changes):
+        super().__init__(code, takes_ms=takes_ms, harmless_activities=('say',), **changes)
+        self.first, self.second, self.third = self.robots
+        self.run(7)
+
+    def start(self, name, given=None):
+        self.begin(self.first, 'm', name, given)
+        self.run_until(lambda: self.jobs)
+
+    def stop(self, seconds):
+        self.world.put(self.third, StopRequest(1, True, 0))
+        self.run(seconds)
+
+    def release(self):
+        self.world.put(self.third, ReleaseRequest(2, (), '', 2 * SECOND))
+
+
+@pytest.mark.parametrize('limit', ['start_to_close', 'schedule_to_close', 'heartbeat', 'within'])
+def test_a_step_is_cancelled_and_runs_again_without_using_up_time_or_retries(limit):
+    fleet = Fleet(snapshot_entries=10, trailing_entries=2)
+    fleet.start(
+        *(('parent',) if limit == 'within' else ('step', {limit: 6, 'robot': fleet.second}))
+    )
+    fleet.stop(8)
+    # Comes back by a snapshot that holds a pause.
+    idle = next(each for each in (fleet.third, fleet.second) if each != fleet.jobs[0][1])
+    fleet.world.crash(idle)
+    fleet.run(4)
+    fleet.world.start(idle)
+    fleet.run(8)
+    assert len(fleet.jobs) == len(fleet.stops) == 1
+    fleet.release()
+    assert fleet.finish('m') is MissionStatus.COMPLETED
+    before, after = (job for _, _, job in fleet.jobs)
+    assert after.token == before.token and after.repeated and not before.repeated
+
+
+def test_a_timeout_runs_again_after_the_release():
+    fleet = Fleet(takes_ms=100_000)
+    fleet.start('step', {'start_to_close': 6})
+    fleet.stop(10)
+    fleet.release()
+    assert fleet.finish('m', seconds=11) is MissionStatus.FAILED
+
+
+@pytest.mark.parametrize(('name', 'given'), [('once', None), ('step', {'schedule_to_start': 2})])
+def test_no_step_starts_during_a_stop(name, given):
+    fleet = Fleet()
+    fleet.stop(1)
+    fleet.begin(fleet.first, 'm', name, given)
+    fleet.run(10)
+    fleet.world.put(fleet.second, MissionsRequest(5, 'm', '', 0, 1))
+    (answer,) = fleet.outputs(fleet.second, MissionsResponse)
+    assert not fleet.jobs and answer.missions[0].reason.startswith(
+        f'paused, stopped: {fleet.third}'
+    )
+    fleet.release()
+    assert fleet.finish('m') is MissionStatus.COMPLETED
+
+
+@pytest.mark.parametrize('format_max', [12, 13])
+def test_at_most_once_fails_and_names_the_stop(format_max):
+    fleet = Fleet(format_max=format_max)
+    fleet.start('once')
+    fleet.stop(5)
+    fleet.release()
+    assert fleet.finish('m') is MissionStatus.FAILED and len(fleet.jobs) == 1
+    end = fleet.events('m')[-1]
+    if format_max == 13:
+        assert end.kind == 'FleetStop' and f'stopped: {fleet.third}:' in end.message
+    else:
+        assert end.kind == 'ActivityUnknownError'
+
+
+def test_sleeps_and_harmless_steps_go_on():
+    fleet = Fleet(mission_activities_max=1)
+    fleet.start('chat')
+    fleet.stop(10)
+    assert [job.name for _, _, job in fleet.jobs] == ['move', 'say'] and len(fleet.stops) == 1
+
+
+def test_a_paused_mission_can_be_cancelled():
+    fleet = Fleet()
+    fleet.start('step', {})
+    fleet.stop(2)
+    fleet.cancel(fleet.second, 'm')
+    assert fleet.finish('m') is MissionStatus.CANCELLED and len(fleet.jobs) == 1
+
+
+def test_a_misspelt_harmless_activity_is_refused():
+    with pytest.raises(RegistryError, match="no activity 'sya'; known: move, say"):
+        code('').check_harmless(['sya'])
