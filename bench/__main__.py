@@ -46,7 +46,7 @@ MODULES = {
     'radio': 'bench.radio',
     'in_process': 'bench.in_process',
     'overload': 'bench.overload',
-    'models': 'bench.models',
+    'models': 'bench.features.models.models',
     'membership': 'bench.membership',
     'missions': 'bench.features.missions.missions',
     'allocation': 'bench.features.tasks.allocation',

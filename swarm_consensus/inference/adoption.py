@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from swarm_consensus.features.models.protocol.architecture import Vector, digest
+from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.initializers import Blueprint
 from swarm_consensus.inference.loading import Network, load
@@ -16,8 +18,6 @@ from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.trial import HeldOut, Score, load_held_out, objection, score
-from swarm_consensus.protocols.model_exchange.architecture import Vector, digest
-from swarm_consensus.protocols.model_exchange.errors import ParametersError
 from swarm_consensus.protocols.values import value
 
 

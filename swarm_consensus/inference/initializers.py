@@ -13,14 +13,14 @@ import numpy as np
 import onnx
 from onnx import numpy_helper
 
-from swarm_consensus.inference.errors import ModelError, describe_error
-from swarm_consensus.protocols.model_exchange.architecture import (
+from swarm_consensus.features.models.protocol.architecture import (
     DTYPES,
     Architecture,
     Tensor,
     Vector,
 )
-from swarm_consensus.protocols.model_exchange.errors import ParametersError
+from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.errors import ModelError, describe_error
 
 _TYPES = {onnx.helper.np_dtype_to_tensor_dtype(np.dtype(name)): name for name in DTYPES}
 

@@ -15,7 +15,7 @@ from zipfile import ZIP_STORED, BadZipFile, ZipFile
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from swarm_consensus.protocols.model_exchange.errors import ParametersError
+from swarm_consensus.features.models.protocol.errors import ParametersError
 
 
 def write_arrays(file: IO[bytes], arrays: Mapping[str, ArrayLike]) -> None:

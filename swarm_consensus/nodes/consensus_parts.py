@@ -6,13 +6,13 @@ from collections.abc import Callable
 
 from swarm_consensus.features.keyvalue.node.services import KeyValueServices
 from swarm_consensus.features.missions.node.services import MissionServices
+from swarm_consensus.features.models.node.services import model_services
 from swarm_consensus.features.recall.node.services import memory_services
 from swarm_consensus.features.shared_state.node.services import SharedServices
 from swarm_consensus.features.stop.node.services import StopServices
 from swarm_consensus.features.tasks.node.services import TaskServices
 from swarm_consensus.nodes.belief_topics import BeliefTopics
 from swarm_consensus.nodes.membership_services import MembershipServices
-from swarm_consensus.nodes.model_services import model_services
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.status_topics import StatusTopics
 from swarm_consensus.nodes.stream_services import StreamServices

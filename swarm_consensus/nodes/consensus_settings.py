@@ -23,17 +23,17 @@ from swarm_consensus.decision.policy import Policy, quorum_of
 from swarm_consensus.decision.rule_names import is_entry_point, rule_problem
 from swarm_consensus.decision.tolerance import Tolerance, tolerance
 from swarm_consensus.decision.types import Gossip, Level
+from swarm_consensus.features.models.node.worker import SharedModel
+from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES
+from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
+from swarm_consensus.features.models.protocol.quantise import Encoding
+from swarm_consensus.features.models.protocol.wire import NAME_CHARACTERS_MAX
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS, memory_parameter_name
 from swarm_consensus.features.tasks.node.config import task_settings_from
-from swarm_consensus.nodes.model_worker import SharedModel
 from swarm_consensus.nodes.same_fields import from_parameters, nanoseconds
-from swarm_consensus.protocols.model_exchange.blobs import CHUNK_BYTES
-from swarm_consensus.protocols.model_exchange.errors import ParametersError
-from swarm_consensus.protocols.model_exchange.merge import Rule, RuleKind
-from swarm_consensus.protocols.model_exchange.quantise import Encoding
 from swarm_consensus.runtime.config import TIME_PERIOD_NS, RuntimeConfig
 from swarm_consensus.runtime.events import Tuned
-from swarm_consensus.runtime.model_messages import NAME_CHARACTERS_MAX
 from swarm_consensus.storage.folder import default_folder, robot_folder
 from swarm_consensus.storage.recovery import OnDamage
 from swarm_consensus.transport.hashes import labels_hash

@@ -22,6 +22,8 @@ from rclpy.task import Future
 
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.parameter import Value
+from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
+from swarm_consensus.features.models.node.following import ModelFollowing, accuracy
 from swarm_consensus.inference.adoption import AdoptionAttempt
 from swarm_consensus.inference.errors import (
     FrameError,
@@ -42,8 +44,6 @@ from swarm_consensus.nodes.inference_output import Arrival, InferenceOutput, Loa
 from swarm_consensus.nodes.inference_status import BLIND, inference_status
 from swarm_consensus.nodes.inference_validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.nodes.managed import ManagedNode, StartError
-from swarm_consensus.nodes.model_adoption import AdoptionRequest, ModelAdoption
-from swarm_consensus.nodes.model_following import ModelFollowing, accuracy
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.parking import YieldingFuture
 from swarm_consensus.nodes.sensor_subscription import SensorSubscription

@@ -10,6 +10,7 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.decision.types import AnyCommand
 from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.features.stop.runtime.interlock import StepInterlock
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.protocols.raft.raft import Raft
@@ -17,7 +18,6 @@ from swarm_consensus.runtime.carried_items import CarriedItems
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.decision_coordinator import DecisionCoordinator
 from swarm_consensus.runtime.log_members import LogMembers
-from swarm_consensus.runtime.model_setup import ModelSetup
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 from swarm_consensus.runtime.proposals import Proposals
 from swarm_consensus.runtime.request_ids import RequestIds

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Any
 
+from swarm_consensus.features.models.protocol.wire import MODEL_MESSAGES
 from swarm_consensus.features.tasks.protocol.allocation.messages import (
     MESSAGE_TYPES as ALLOCATION_MESSAGE_TYPES,
 )
@@ -18,7 +19,6 @@ from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES, VoteRequest
 from swarm_consensus.protocols.raft.raft import Raft
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest
-from swarm_consensus.runtime.model_messages import MODEL_MESSAGES
 
 # First format in which an unlisted robot may replicate the log.
 GUESTS_IN_LOG_FORMAT = 10

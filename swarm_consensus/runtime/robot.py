@@ -16,6 +16,7 @@ from swarm_consensus.decision.replicated import ReplicatedState
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.raft.raft import Raft
@@ -45,7 +46,6 @@ from swarm_consensus.runtime.lease_clock import LeaseClock
 from swarm_consensus.runtime.log_members import LogMembers
 from swarm_consensus.runtime.membership_service import MembershipService
 from swarm_consensus.runtime.message_dispatcher import MessageDispatcher
-from swarm_consensus.runtime.model_setup import ModelSetup
 from swarm_consensus.runtime.past import LossNotices, Past
 from swarm_consensus.runtime.peer_tracker import PeerTracker
 from swarm_consensus.runtime.ports import Clock, Transport

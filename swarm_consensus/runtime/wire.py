@@ -36,6 +36,7 @@ from swarm_consensus.features.missions.protocol.operations import (
     EndKind,
     Pause,
 )
+from swarm_consensus.features.models.protocol.wire import MODEL_MESSAGES
 from swarm_consensus.features.recall.protocol.messages import MESSAGE_TYPES as RECALL_MESSAGE_TYPES
 from swarm_consensus.features.shared_state.protocol.messages import (
     MESSAGE_TYPES as CRDT_MESSAGE_TYPES,
@@ -62,7 +63,6 @@ from swarm_consensus.protocols.raft.messages import MESSAGE_TYPES as RAFT_MESSAG
 from swarm_consensus.runtime.admission import NotNamed
 from swarm_consensus.runtime.formats import KnownFormat
 from swarm_consensus.runtime.leadership_messages import HandoverReply, HandoverRequest
-from swarm_consensus.runtime.model_messages import MODEL_MESSAGES
 from swarm_consensus.runtime.overlay import Reachability
 from swarm_consensus.runtime.peer_tracker import NameInUse, Presence
 from swarm_consensus.runtime.sight import NoEvidence

@@ -16,9 +16,9 @@ from random import Random
 from typing import Any
 
 from swarm_consensus.features.missions.engine.registry import Registry
+from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.events import BeginAgain, FrameArrived, Input, Output
-from swarm_consensus.runtime.model_setup import ModelSetup
 from swarm_consensus.runtime.robot import RobotRuntime
 from swarm_consensus.runtime.wire import MESSAGES
 from swarm_consensus.simulation.fuse import Fuse

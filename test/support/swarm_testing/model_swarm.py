@@ -13,12 +13,12 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.protocols.model_exchange.architecture import Architecture, Vector, to_bytes
-from swarm_consensus.protocols.model_exchange.blobs import Blob, cut, join
-from swarm_consensus.protocols.model_exchange.contributions import Manifest
-from swarm_consensus.protocols.model_exchange.effects import Arrived
-from swarm_consensus.protocols.model_exchange.errors import ParametersError
-from swarm_consensus.protocols.model_exchange.exchange import (
+from swarm_consensus.features.models.protocol.architecture import Architecture, Vector, to_bytes
+from swarm_consensus.features.models.protocol.blobs import Blob, cut, join
+from swarm_consensus.features.models.protocol.contributions import Manifest
+from swarm_consensus.features.models.protocol.effects import Arrived
+from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.features.models.protocol.exchange import (
     ContributionApplied,
     Exchange,
     ExchangeConfig,
@@ -28,17 +28,17 @@ from swarm_consensus.protocols.model_exchange.exchange import (
     Refused,
     Want,
 )
-from swarm_consensus.protocols.model_exchange.merge import Rule
-from swarm_consensus.protocols.model_exchange.messages import Chunk
-from swarm_consensus.protocols.model_exchange.model_work import (
+from swarm_consensus.features.models.protocol.merge import Rule
+from swarm_consensus.features.models.protocol.messages import Chunk
+from swarm_consensus.features.models.protocol.model_work import (
     ContributionError,
     contribute,
     make,
     parameters_of,
 )
-from swarm_consensus.protocols.model_exchange.quantise import Encoding, ErrorFeedback
-from swarm_consensus.protocols.model_exchange.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.protocols.model_exchange.version import ModelVersion
+from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFeedback
+from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
+from swarm_consensus.features.models.protocol.version import ModelVersion
 
 ANNOUNCE_TICKS = 20
 

@@ -21,6 +21,7 @@ from swarm_consensus.features.keyvalue.messages import (
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Operation
 from swarm_consensus.features.keyvalue.protocol.watch import Event
+from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.missions import Registry
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output, StatusReport
@@ -30,7 +31,6 @@ from swarm_consensus.runtime.membership_events import (
     VoterChangeRequest,
     VoterChangeResponse,
 )
-from swarm_consensus.runtime.model_setup import ModelSetup
 from swarm_consensus.runtime.subject_events import (
     BeliefSeen,
     DecideRequest,

@@ -10,13 +10,13 @@ from onnx import TensorProto, helper, numpy_helper
 import pytest
 from swarm_testing.onnx_models import linear_model, passing_model, save_model, value
 
+from swarm_consensus.features.models.protocol.architecture import digest
 from swarm_consensus.inference.adoption import Adoption
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.initializers import Blueprint
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.trial import load_held_out, score
-from swarm_consensus.protocols.model_exchange.architecture import digest
 
 RNG = np.random.default_rng(0)
 WEIGHTS = RNG.normal(size=(6, 3)).astype(np.float32)

@@ -22,6 +22,7 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.decision.types import Level
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.protocol.events import MissionStatus
+from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob
 from swarm_consensus.features.shared_state.messages import SharedRequest
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
@@ -29,7 +30,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.nodes.recording import CODES, code_of, registry_from, runtime_maker
-from swarm_consensus.protocols.model_exchange.blobs import HASH_BYTES, Blob
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.recording.journal import (

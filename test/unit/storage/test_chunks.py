@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.protocols.model_exchange.blobs import cut, join
+from swarm_consensus.features.models.protocol.blobs import cut, join
 from swarm_consensus.storage import chunks as module
 from swarm_consensus.storage.chunks import FolderChunks, MemoryChunks
 

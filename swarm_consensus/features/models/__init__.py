@@ -1,0 +1,1 @@
+"""The model exchange; see README.md."""

@@ -1,0 +1,28 @@
+"""Peer messages for model sharing."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from swarm_consensus.features.models.protocol.messages import MESSAGE_TYPES, Message
+from swarm_consensus.protocols.bounds import Bounds
+from swarm_consensus.protocols.values import value
+
+NAME_CHARACTERS_MAX = 128
+MANIFEST_BYTES_MAX = 1024
+
+
+@value
+class ContributionNotification:
+    """
+    Announcement of the sender's latest contribution to a model.
+
+    :param manifest: the result of `Manifest.encoded`.
+    """
+
+    model: Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
+    manifest: Annotated[bytes, Bounds(length_max=MANIFEST_BYTES_MAX)]
+
+
+ModelMessage = Message | ContributionNotification
+MODEL_MESSAGES: tuple[type[ModelMessage], ...] = (*MESSAGE_TYPES, ContributionNotification)

@@ -1,0 +1,1 @@
+"""Runtime behaviour of the model exchange. Imports no ROS."""
