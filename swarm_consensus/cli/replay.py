@@ -53,7 +53,7 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
             for each in found.decisions
         ]
         if found.object_pages:
-            from swarm_consensus.cli._object_replay import last_map
+            from swarm_consensus.features.objects.cli.replay import last_map
 
             lines += ['  its map of objects in the end:', *last_map(found.object_pages)]
     if found.other_release:

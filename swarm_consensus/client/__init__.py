@@ -25,7 +25,6 @@ from swarm_consensus.client.errors import (
     SwarmClientError,
 )
 from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
-from swarm_consensus.client.objects import MapObject, ObjectChange, ObjectChangeKind, ObjectList
 from swarm_consensus.client.swarm_client import SwarmClient
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
@@ -47,6 +46,12 @@ from swarm_consensus.features.missions.client.values import (
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import MissionResultStatus
 from swarm_consensus.features.models.client import Contribution, Merged, ModelParameters
+from swarm_consensus.features.objects.client import (
+    MapObject,
+    ObjectChange,
+    ObjectChangeKind,
+    ObjectList,
+)
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,

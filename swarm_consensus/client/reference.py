@@ -18,12 +18,12 @@ from swarm_consensus import client
 from swarm_consensus.client.administration import AdministrationMethods
 from swarm_consensus.client.decisions import DecisionMethods
 from swarm_consensus.client.event_log import EventLog
-from swarm_consensus.client.objects import Objects
 from swarm_consensus.client.shared_log import SharedLog
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods
+from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.stop.client import Fleet

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from swarm_consensus.composition.membership_parameters import MEMBERSHIP_PARAMETERS
 from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.track_parameters import TRACK_PARAMETERS
 from swarm_consensus.features.agreed.settings import AGREED_PARAMETERS
 from swarm_consensus.features.missions.settings import MISSION_PARAMETERS
 from swarm_consensus.features.models.settings import MODEL_PARAMETERS
+from swarm_consensus.features.objects.settings import TRACK_PARAMETERS
 from swarm_consensus.features.recall.settings import MEMORY_PARAMETERS
 from swarm_consensus.features.shared_state.settings import SHARED_PARAMETERS
 from swarm_consensus.features.tasks.settings import TASK_PARAMETERS

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.place_parameters import PLACE_PARAMETERS
+from swarm_consensus.features.objects.place_settings import PLACE_PARAMETERS
 
 INFERENCE_PARAMETERS: tuple[Parameter, ...] = (
     Parameter('autostart', True, 'Configure and activate at start, without a lifecycle manager.'),

@@ -22,16 +22,16 @@ from swarm_consensus.nodes.subject_services import SubjectServices
 def track_topics(context: PartContext) -> NodePart | None:
     """Return the part for tracks, importing its dependencies only if they are needed."""
     if context.values['map_from_objects']:
-        from swarm_consensus.nodes.object_localization import LocalizedObjectTopics
+        from swarm_consensus.features.objects.node.localization import LocalizedObjectTopics
 
         return LocalizedObjectTopics(context)
     if context.values['objects']:
-        from swarm_consensus.nodes.object_topics import ObjectTopics
+        from swarm_consensus.features.objects.node.object_topics import ObjectTopics
 
         return ObjectTopics(context)
     if not context.values['tracks']:
         return None
-    from swarm_consensus.nodes.track_topics import TrackTopics
+    from swarm_consensus.features.objects.node.track_topics import TrackTopics
 
     return TrackTopics(context)
 

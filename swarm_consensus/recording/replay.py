@@ -12,6 +12,7 @@ from typing import Any
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.decision.types import Decision
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.protocols.values import value
@@ -22,7 +23,6 @@ from swarm_consensus.recording.told import decision_in
 from swarm_consensus.recording.values import ValueFormError
 from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.former_names import FORMER_NAMES, FORMER_TEXTS
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.storage.errors import StorageFull
 from swarm_consensus.storage.port import Recovered

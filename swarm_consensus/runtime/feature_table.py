@@ -8,6 +8,7 @@ from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.missions.runtime.feature import MissionFeature
 from swarm_consensus.features.models.runtime.feature import ModelFeature
+from swarm_consensus.features.objects.runtime.feature import ObjectFeature
 from swarm_consensus.features.recall.runtime import RecallFeature
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
@@ -18,7 +19,6 @@ from swarm_consensus.runtime.events import FrameArrived, FramesOutOfReach, Frame
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
-from swarm_consensus.runtime.object_feature import ObjectFeature
 from swarm_consensus.runtime.stream_feature import StreamFeature
 from swarm_consensus.runtime.subject_requests import SubjectRequests
 from swarm_consensus.runtime.voter_changes import VoterChanges

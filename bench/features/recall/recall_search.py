@@ -25,11 +25,11 @@ from bench.rows import row
 from swarm_consensus.demo.search.eyes import RANGE_M
 from swarm_consensus.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.demo.search.robot import LOOK_S
+from swarm_consensus.features.objects.node.object_topics import REMEMBER_S
+from swarm_consensus.features.objects.node.sightings import sightings_of
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.embedding import Embedder, model_folder
 from swarm_consensus.features.recall.store.sightings import ObjectSightings
-from swarm_consensus.nodes.object_sightings import sightings_of
-from swarm_consensus.nodes.object_topics import REMEMBER_S
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation.embedded.physics import Physics
 

@@ -7,8 +7,8 @@ import math
 
 from swarm_consensus.client import Level, MapObject, Status
 from swarm_consensus.demo.search.mission import SearchScore
-from swarm_consensus.perception.assignment import assign
-from swarm_consensus.perception.tracker import Tracks
+from swarm_consensus.features.objects.perception.assignment import assign
+from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.simulation.embedded.arena import Thing
 
 # An object counts as found within this distance of its true position.

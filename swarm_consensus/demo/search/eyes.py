@@ -9,17 +9,17 @@ import numpy as np
 
 from swarm_consensus.composition.simulated import DETECTOR, SCORE_MIN
 from swarm_consensus.composition.swarm_paths import resolve
+from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
+from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.objects.perception.own_pose import spread
+from swarm_consensus.features.objects.perception.places import Noise, Place, from_depth
+from swarm_consensus.features.objects.perception.rigid import Transform
+from swarm_consensus.features.objects.perception.sighting import CameraView
+from swarm_consensus.features.objects.perception.surfaces import DepthPicture
+from swarm_consensus.features.objects.perception.tracking import NEAR_M, TO_OPTICAL, WHOLE_SHARE
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
-from swarm_consensus.perception.camera import Camera, CameraCalibration
-from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.own_pose import spread
-from swarm_consensus.perception.places import Noise, Place, from_depth
-from swarm_consensus.perception.rigid import Transform
-from swarm_consensus.perception.sighting import CameraView
-from swarm_consensus.perception.surfaces import DepthPicture
-from swarm_consensus.perception.tracking import NEAR_M, TO_OPTICAL, WHOLE_SHARE
 from swarm_consensus.simulation.embedded.model import CAMERA_AHEAD_M, CAMERA_DOWN, CAMERA_HEIGHT_M
 from swarm_consensus.simulation.embedded.physics import Physics
 

@@ -20,11 +20,11 @@ from swarm_consensus.decision.policy import Policies
 from swarm_consensus.demo.search.eyes import Eyes, load_detector
 from swarm_consensus.demo.search.movers import Movers
 from swarm_consensus.demo.search.robot import DETECTED, SearchRobot
-from swarm_consensus.nodes.object_messages import object_name
+from swarm_consensus.features.objects.node.convert import object_name
+from swarm_consensus.features.objects.perception.assignment import assign
+from swarm_consensus.features.objects.perception.detections import Detections
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
 from swarm_consensus.nodes.robot_settings import settings_of
-from swarm_consensus.perception.assignment import assign
-from swarm_consensus.perception.detections import Detections
-from swarm_consensus.perception.tracker import Tracker, TrackerSettings, Tracks
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output

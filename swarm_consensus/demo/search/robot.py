@@ -1,7 +1,7 @@
 """
 Simulated user nodes of one robot: detect, share tracks, drive to tasks and report.
 
-Found objects go on the shared object map (perception/object_map). Each gets an inspection task and
+Found objects go on the shared object map (features/objects/map). Each gets an inspection task and
 a subject that decides its label.
 """
 
@@ -17,6 +17,15 @@ from numpy.typing import NDArray
 
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.demo.search.eyes import Eyes
+from swarm_consensus.features.objects.map.identities import Identity
+from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.messages import ObjectPageNotification, ObjectPagesUpdate
+from swarm_consensus.features.objects.node.convert import object_name
+from swarm_consensus.features.objects.node.labels import ObjectLabels
+from swarm_consensus.features.objects.node.places import ObjectPlaces
+from swarm_consensus.features.objects.perception.detections import Detections
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,
     TaskEnded,
@@ -30,17 +39,8 @@ from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask, AddTaskAtObject, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-from swarm_consensus.nodes.object_labels import ObjectLabels
-from swarm_consensus.nodes.object_messages import object_name
-from swarm_consensus.nodes.object_places import ObjectPlaces
-from swarm_consensus.perception.detections import Detections
-from swarm_consensus.perception.object_map.identities import Identity
-from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import MapPage
-from swarm_consensus.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input, Output
-from swarm_consensus.runtime.object_events import ObjectPageNotification, ObjectPagesUpdate
 from swarm_consensus.runtime.subject_events import DecisionMade
 from swarm_consensus.sim.pilot import SPEED_MPS, Map, Pilot
 from swarm_consensus.simulation.embedded.physics import Physics

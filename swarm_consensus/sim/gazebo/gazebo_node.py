@@ -26,17 +26,17 @@ from tf2_msgs.msg import TFMessage
 from swarm_consensus.composition.node_names import GAZEBO_NODE
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
-from swarm_consensus.nodes.executor import program
-from swarm_consensus.nodes.managed import StartError
-from swarm_consensus.nodes.parameters import NodeParameters
-from swarm_consensus.nodes.perception_messages import (
+from swarm_consensus.features.objects.node.perception_messages import (
     header_from_serialized,
     scan_from_serialized,
     steps_from_serialized,
 )
-from swarm_consensus.nodes.transform_topics import MOVING
-from swarm_consensus.perception.errors import PerceptionError
-from swarm_consensus.perception.rigid import Transform, quaternion
+from swarm_consensus.features.objects.node.transform_topics import MOVING
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.features.objects.perception.rigid import Transform, quaternion
+from swarm_consensus.nodes.executor import program
+from swarm_consensus.nodes.managed import StartError
+from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.sim import messages
 from swarm_consensus.sim.gazebo import robot_model, sdf
 from swarm_consensus.sim.gazebo.bodies import GazeboBodies

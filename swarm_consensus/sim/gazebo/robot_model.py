@@ -8,7 +8,7 @@ import math
 from xml.etree.ElementTree import Element, SubElement, tostring
 
 from swarm_consensus.composition.parameter import Value
-from swarm_consensus.perception.rigid import Transform
+from swarm_consensus.features.objects.perception.rigid import Transform
 from swarm_consensus.sim.gazebo import sdf
 
 GROUND_TRUTH = 'ground_truth'

@@ -6,18 +6,18 @@ import math
 
 import numpy as np
 
-from swarm_consensus.perception.detections import Detections, FieldOfView
-from swarm_consensus.perception.landmark_filter import rotation
-from swarm_consensus.perception.landmark_frames import SavedLandmarks
-from swarm_consensus.perception.landmark_localization import (
+from swarm_consensus.features.objects.landmarks.filter import rotation
+from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
+from swarm_consensus.features.objects.landmarks.localization import (
     LandmarkLocalization,
     LocalizationResult,
     OdometryLook,
 )
-from swarm_consensus.perception.landmark_slam import SlamSettings
-from swarm_consensus.perception.object_map.alignment import AlignmentSettings
-from swarm_consensus.perception.object_map.object_map import MapSettings, ObjectMap
-from swarm_consensus.perception.object_map.pages import MapPage
+from swarm_consensus.features.objects.landmarks.slam import SlamSettings
+from swarm_consensus.features.objects.map.alignment import AlignmentSettings
+from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
 from swarm_testing.object_team import PAGES
 from swarm_testing.things import LABELS, SECOND, Floats
 

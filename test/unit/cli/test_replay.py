@@ -12,7 +12,7 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.decision.types import Decision, Level, Status
-from swarm_consensus.perception.object_map.pages import MapPage, TrackReport
+from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.recording.replay import Divergence, ObjectPage, Replayed
 from swarm_consensus.transport.codec import Codec
 

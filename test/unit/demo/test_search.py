@@ -22,14 +22,14 @@ from swarm_consensus.demo.search.mission import (
 )
 from swarm_consensus.demo.search.movers import Movers
 from swarm_consensus.demo.search.robot import INSPECT, PAGES, SearchRobot
+from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
+from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskEnded, TaskGo, TaskStop
 from swarm_consensus.features.tasks.object_messages import TaskAtObjectRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.perception.object_map.pages import MapPage, TrackReport
 from swarm_consensus.runtime.events import Input
-from swarm_consensus.runtime.object_events import ObjectPageNotification
 from swarm_consensus.sim.pilot import AHEAD_M, HALF_WIDTH_M, STOP_M, Map, steer
 from swarm_consensus.simulation.embedded import physics as physics_module
 from swarm_consensus.simulation.embedded.arena import Arena, draw, rooms

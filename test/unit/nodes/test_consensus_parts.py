@@ -12,7 +12,8 @@ from typing import get_args
 
 from msgspec import Struct
 
-from swarm_consensus.nodes import consensus_parts, object_topics
+from swarm_consensus.features.objects.node import object_topics
+from swarm_consensus.nodes import consensus_parts
 from swarm_consensus.nodes.node_part import NodePart
 from swarm_consensus.runtime.events import BeginAgain, NameTaken, Notice, Outdated, Output
 from swarm_consensus.runtime.feature_values import FeatureOutput
@@ -30,7 +31,7 @@ def test_every_output_has_one_place():
     # One that is imported only where it is used.
     assert consensus_parts.PARTS and object_topics.ObjectTopics
     # Only a robot with the map of objects imports it.
-    importlib.import_module('swarm_consensus.nodes.object_topics')
+    importlib.import_module('swarm_consensus.features.objects.node.object_topics')
     taken = Counter(output for part in parts() for output in vars(part).get('outputs', ()))
     assert [output for output, count in taken.items() if count > 1] == []
     assert not OF_THE_NODE & set(taken)

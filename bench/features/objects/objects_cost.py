@@ -1,0 +1,156 @@
+"""
+What the shared map costs a robot: CPU time and bytes, with five robots around fifty objects.
+
+All of them look ten times a second and see the same. Measured is one of them: what it takes in from
+the others, finds to be one object, and tells them. Its own tracking is `make bench ONLY=tracking`.
+More robots and objects may cost more in proportion to the tracks of all robots together.
+"""
+
+from __future__ import annotations
+
+import math
+import time
+from typing import Any
+
+import numpy as np
+
+from bench.features.objects.objects_robots import PAGES
+from bench.rows import row
+from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.map.pages import TRACKS_PER_PAGE, page, reports
+from swarm_consensus.features.objects.perception.tracker import Tracks
+
+ROBOTS, OBJECTS, RATE_HZ = 5, 50, 10
+SECONDS, SETTLED_S = 30.0, 5.0
+ROOM_M, DEVIATION_M, SPEED = 10.0, 0.03, 0.5
+CPU_GOAL_PERCENT = 3.0
+BYTES_GOALS = {0: 3_000.0, 10: 10_000.0}
+# Robots and objects; the first is the measure for the others.
+CROWDS = ((5, 10), (5, 50), (5, 250), (20, 50), (100, 50))
+ROUNDS = 5
+SECOND = 1_000_000_000
+
+
+def rows() -> list[dict[str, Any]]:
+    """Return CPU time and bytes, with still objects and with some that move."""
+    found = []
+    for moving, goal in BYTES_GOALS.items():
+        share, said = _measured(moving)
+        name = f'{ROBOTS} robots, {OBJECTS} objects, {moving} moving'
+        found.append(row(f'{name}, share of a core', 100.0 * share, '%', goal=CPU_GOAL_PERCENT))
+        found.append(row(f'{name}, said by a robot', said, 'B/s', goal=goal))
+    return found + _crowds()
+
+
+def _crowds() -> list[dict[str, Any]]:
+    """Return what it takes one robot to hear of all tracks anew, and to find the objects."""
+    found = []
+    share = 0.0
+    for robots, objects in CROWDS:
+        cost_ms = _anew(robots, objects)
+        # The first one sets the cost of a track.
+        goal = share * robots * objects or None
+        share = share or cost_ms / (robots * objects)
+        name = f'{robots} robots, {objects} objects, all told anew'
+        found.append(row(name, cost_ms, 'ms', goal=goal))
+    return found
+
+
+def _anew(robots: int, objects: int) -> float:
+    """Return the CPU time for it, in ms: the least of some rounds."""
+    random = np.random.default_rng(1)
+    names = tuple(f'robot_{number + 1}' for number in range(robots))
+    known = ObjectMap(MapSettings(names[0], names), 1)
+    # As crowded as with fifty.
+    side = ROOM_M * math.sqrt(objects / OBJECTS)
+    places = (random.random((objects, 3)) - 0.5) * [side, side, 1.0]
+    ids = [(number + 1,) for number in range(objects)]
+    spent = []
+    for step in range(ROUNDS):
+        stamp_ns = (1 + 2 * step) * SECOND
+        told = []
+        for name in names[1:]:
+            tracks = _tracks(random, places, np.zeros((objects, 3)), stamp_ns)
+            said = reports(tracks, ids, stamp_ns)
+            for number, first in enumerate(range(0, objects, TRACKS_PER_PAGE), start=1):
+                some = page(stamp_ns, tracks.labels, said[first : first + TRACKS_PER_PAGE])
+                told.append((name, number, PAGES.encode(some)))
+        own = _tracks(random, places, np.zeros((objects, 3)), stamp_ns)
+        begun = time.process_time()
+        for name, number, body in told:
+            known.receive(name, 1, number, PAGES.decode(body), stamp_ns)
+        known.publish(own, stamp_ns, stamp_ns)
+        found = known.objects()
+        spent.append(1e3 * (time.process_time() - begun))
+        assert found is not None and len(found) == objects, 'the map is not right'
+    return min(spent)
+
+
+def _measured(moving: int) -> tuple[float, float]:
+    """Return the share of a core and the bytes in a second of one robot."""
+    random = np.random.default_rng(1)
+    names = tuple(f'robot_{number + 1}' for number in range(ROBOTS))
+    maps = [ObjectMap(MapSettings(name, names), 1) for name in names]
+    places = (random.random((OBJECTS, 3)) - 0.5) * [ROOM_M, ROOM_M, 1.0]
+    headings = random.random(OBJECTS) * 2.0 * np.pi
+    speed = np.where(np.arange(OBJECTS) < moving, SPEED, 0.0)
+    spent, said = 0.0, 0
+    for step in range(round(SECONDS * RATE_HZ)):
+        stamp_ns = SECOND + step * SECOND // RATE_HZ
+        headings += random.normal(0.0, 0.1, OBJECTS)
+        velocities = speed[:, None] * np.stack(
+            (np.cos(headings), np.sin(headings), np.zeros(OBJECTS)), axis=-1
+        )
+        places = places + velocities / RATE_HZ
+        told = []
+        for number, each in enumerate(maps):
+            tracks = _tracks(random, places, velocities, stamp_ns)
+            begun = time.process_time()
+            pages = [
+                (place, PAGES.encode(body))
+                for place, body in each.publish(tracks, stamp_ns, stamp_ns)
+            ]
+            if not number and step >= SETTLED_S * RATE_HZ:
+                spent += time.process_time() - begun
+                said += sum(len(body) for _, body in pages)
+            told.append(pages)
+        for number, pages in enumerate(told):
+            for receiver, each in enumerate(maps):
+                begun = time.process_time()
+                for place, body in pages if receiver != number else ():
+                    each.receive(names[number], 1, place, PAGES.decode(body), stamp_ns)
+                if not receiver and step >= SETTLED_S * RATE_HZ:
+                    spent += time.process_time() - begun
+        begun = time.process_time()
+        maps[0].objects()
+        if step >= SETTLED_S * RATE_HZ:
+            spent += time.process_time() - begun
+    return spent / (SECONDS - SETTLED_S), said / (SECONDS - SETTLED_S)
+
+
+def _tracks(
+    random: np.random.Generator, places: np.ndarray[Any, Any], velocities: Any, stamp_ns: int
+) -> Tracks:
+    """Return what a robot knows by itself of things that it sees all the time."""
+    count = len(places)
+    spread = np.repeat(np.diag([DEVIATION_M**2] * 3 + [0.01] * 3)[None], count, axis=0)
+    states = np.concatenate((places, velocities), axis=1)
+    # An error that lasts is what remains of those of many looks.
+    states[:, :3] += DEVIATION_M * np.sin(np.arange(count * 3).reshape(count, 3))
+    states[:, :3] += random.normal(0.0, DEVIATION_M / 10.0, (count, 3))
+    labels = ('cup', 'chair', 'box')
+    shares = np.full((count, 3), 0.01)
+    shares[np.arange(count), np.arange(count) % 3] = 0.98
+    seen = np.full(count, stamp_ns)
+    return Tracks(
+        np.arange(count) + 1,
+        states,
+        spread,
+        np.full((count, 3), 0.2),
+        np.where(velocities.any(axis=1), 0.99, 0.01),
+        np.full(count, 0.999),
+        seen,
+        seen,
+        labels,
+        np.log(shares),
+    )

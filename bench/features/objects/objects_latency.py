@@ -1,0 +1,142 @@
+"""
+From the detections of a picture at one robot to the new object in the map of all, over DDS.
+
+The camera takes ten pictures a second. Now and then one thing more is in them, until there are
+fifty. A robot believes in a thing after some pictures (`tracks_existence_min`), so there are two
+times: from the picture that convinces it, and from the first one. Neither has that of the model.
+In a second run the robots believe the first picture.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+import time
+from typing import Any
+
+import numpy as np
+
+from bench.rows import percentile, row
+from bench.swarm_processes import Robots, loopback
+from swarm_consensus.features.objects.node.perception_messages import Things, things_to_serialized
+from swarm_consensus.nodes.cdr import ORDERS, CdrReader
+from swarm_consensus.nodes.participant import destroy_last_node
+
+ROBOTS, OBJECTS = 5, 50
+# No multiple of the period of any timer in the robots, so that each phase occurs.
+PERIOD_S = 0.103
+PICTURES_BETWEEN = 3
+DEVIATION_M = 0.03
+READY_S = 120.0
+GOALS_MS = {50: 60.0, 99: 150.0}
+
+
+def rows() -> list[dict[str, Any]]:
+    """Measure and return the rows."""
+    first, confirming = _times({})
+    believed, _ = _times({'tracks_existence_min': '0.5'})
+    name = f'to the object on all {ROBOTS} robots'
+    return [
+        row(f'{picture} {name}, p{share}', percentile(times, share), 'ms', goal=goal)
+        for picture, times in (
+            ('confirming picture', confirming),
+            ('first picture', first),
+            ('first picture, believed at once,', believed),
+        )
+        for share, goal in GOALS_MS.items()
+    ]
+
+
+def _times(parameters: dict[str, str]) -> tuple[list[float], list[float]]:
+    """Return for each object the ms from the first picture, and from the confirming one."""
+    with loopback(robots=ROBOTS), Robots(ROBOTS, {'objects': 'true', **parameters}) as swarm:
+        camera = Camera(swarm.names)
+        try:
+            # The first one waits for the robots to start.
+            times = [camera.measure(count) for count in range(1, OBJECTS + 1)][1:]
+        finally:
+            camera.close()
+    first, confirming = (1e3 * np.array(times)).T.tolist()
+    return first, confirming
+
+
+def _stamp_and_count(data: bytes) -> tuple[float, int]:
+    """Return the stamp of a Detection3DArray in s, and how many things it has."""
+    reader = CdrReader(data, ORDERS[data[:2]])
+    stamp_ns = reader.stamp_ns()
+    reader.text()
+    return stamp_ns / 1e9, reader.length()
+
+
+class Camera:
+    """Publishes detections at the first robot, and reads the maps of all."""
+
+    def __init__(self, names: list[str]) -> None:
+        from geometry_msgs.msg import TransformStamped
+        from rclpy.node import Node
+        from tf2_msgs.msg import TFMessage
+        from vision_msgs.msg import Detection3DArray
+
+        from swarm_consensus.nodes.executor import make_context, make_executor
+
+        self._context = make_context()
+        self._node = node = Node('camera', context=self._context, enable_rosout=False)
+        self._executor = make_executor(self._context)
+        self._executor.add_node(node)
+        self._pose = TransformStamped(child_frame_id=f'{names[0]}/base_link')
+        self._pose.header.frame_id = 'map'
+        self._transforms = TFMessage(transforms=[self._pose])
+        self._tf = node.create_publisher(TFMessage, '/tf', 10)
+        self._detections = node.create_publisher(Detection3DArray, f'/{names[0]}/detections_3d', 10)
+        # By the number of objects: when each robot first had so many.
+        self._known: dict[int, dict[str, float]] = {}
+        for name in names:
+            on_map = partial(self._on_map, name)
+            node.create_subscription(Detection3DArray, f'/{name}/objects', on_map, 10, raw=True)
+        # By the number of tracks: the stamp of the picture that made them so many.
+        self._confirmed: dict[int, float] = {}
+        tracks = f'/{names[0]}/tracks'
+        node.create_subscription(Detection3DArray, tracks, self._on_tracks, 10, raw=True)
+
+    def _on_tracks(self, data: bytes) -> None:
+        stamp, count = _stamp_and_count(data)
+        self._confirmed.setdefault(count, stamp)
+
+    def _on_map(self, robot: str, data: bytes) -> None:
+        self._known.setdefault(_stamp_and_count(data)[1], {}).setdefault(robot, time.time())
+
+    def measure(self, count: int) -> tuple[float, float]:
+        """Show so many things; returns the s from the first and from the confirming picture."""
+        begun = time.time()
+        while len(self._known.get(count, ())) < ROBOTS:
+            if time.time() - begun > READY_S:
+                raise RuntimeError(f'not all robots have {count} objects after {READY_S:g} s')
+            self._picture(count)
+        for _ in range(PICTURES_BETWEEN):
+            self._picture(count)
+        done = max(self._known[count].values())
+        return done - begun, done - self._confirmed[count]
+
+    def _picture(self, count: int) -> None:
+        """Publish what one picture has, and listen until the next one is due."""
+        due = time.monotonic() + PERIOD_S
+        now = self._node.get_clock().now()
+        self._pose.header.stamp = now.to_msg()
+        self._tf.publish(self._transforms)
+        things = Things(
+            self._pose.child_frame_id,
+            now.nanoseconds,
+            [''] * count,
+            np.array([(2.0 + each // 7, each % 7 - 3.0, 0.5) for each in range(count)]),
+            np.tile(np.eye(3) * DEVIATION_M**2, (count, 1, 1)),
+            [{'cup': 0.9}] * count,
+            np.full((count, 3), 0.1),
+        )
+        self._detections.publish(things_to_serialized(things))
+        while (left := due - time.monotonic()) > 0.0:
+            self._executor.spin_once(timeout_sec=left)
+
+    def close(self) -> None:
+        """Leave the domain."""
+        self._executor.shutdown()
+        destroy_last_node(self._node)
+        self._context.try_shutdown()

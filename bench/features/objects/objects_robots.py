@@ -1,0 +1,214 @@
+"""
+Five robots that share a map of what was recorded: real trackers, maps and relay, simulated radio.
+
+What a robot sees does not depend on what it hears. So it is tracked once, and the radio alone is
+another one in each run.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+import math
+from random import Random
+
+import numpy as np
+
+from bench.features.objects.objects_data import ROBOTS, Floats, Recording
+from swarm_consensus.features.objects.map.absences import Visibility
+from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
+from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.objects.perception.motion import MotionModel
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
+from swarm_consensus.protocols.fusion.messages import RelayItem
+from swarm_consensus.protocols.fusion.relay import FOR_EVER, KNOWN, Relay
+from swarm_consensus.protocols.fusion.relay_records import RelayConfig
+from swarm_consensus.transport.codec import Codec
+
+SECOND = 1_000_000_000
+NAMES = {robot: f'robot_{robot}' for robot in ROBOTS}
+CLASSES = ('cone', 'crate', 'barrel')
+# How often a robot is told a wrong class.
+WRONG = 0.1
+# The camera: half of what is in view is read at all, and ranges are by the size of the barcode.
+FIELD_OF_VIEW, RANGE_M, DETECTED = 1.05, 6.0, 0.3
+RANGE_ERROR, RANGE_ERROR_GROWTH = 0.03, 0.01
+BEARING_ERROR, SIDE_ERROR, HEIGHT_ERROR = 0.01, 0.01, 0.05
+MOTION = MotionModel(lasting=0.5, lasting_s=1.0, creep=0.0005, moves_off_s=3000.0)
+TRACKER = TrackerSettings(motion=MOTION, detection_probability=DETECTED, late_max_s=10.0)
+STEP_S = 1.0
+TICK_S = 0.1
+PAGES: Codec[MapPage] = Codec({1: MapPage})
+
+
+def settings(robot: str) -> MapSettings:
+    """Return what a robot knows of itself and its surroundings."""
+    sight = Visibility(DETECTED, MOTION.lasting_s)
+    return MapSettings(robot, tuple(NAMES.values()), sight=sight)
+
+
+@dataclass(frozen=True, slots=True)
+class Moment:
+    """What a robot knows by itself at a time; `view` of its last look, if there was a new one."""
+
+    stamp_ns: int
+    tracks: Tracks
+    pose: tuple[float, ...]
+    view: FieldOfView | None
+
+
+def detections(
+    rows: Floats, pose: Floats, random: np.random.Generator, stamp_ns: int
+) -> Detections:
+    """
+    Return what a robot saw at one moment, as a detector would say it: no barcode, but a class.
+
+    :param rows: of the measurements.
+    :param pose: x, y and heading of the robot.
+    """
+    far, angles = rows[:, 2], pose[2] + rows[:, 3]
+    flat = np.zeros(len(rows))
+    ahead = np.stack((np.cos(angles), np.sin(angles), flat), axis=-1)
+    side = np.stack((-np.sin(angles), np.cos(angles), flat), axis=-1)
+    along = RANGE_ERROR + RANGE_ERROR_GROWTH * far**2
+    across = SIDE_ERROR + BEARING_ERROR * far
+    covariances = (along**2)[:, None, None] * ahead[:, :, None] * ahead[:, None]
+    covariances += (across**2)[:, None, None] * side[:, :, None] * side[:, None]
+    covariances[:, 2, 2] += HEIGHT_ERROR**2
+    told = rows[:, 1].astype(int) % len(CLASSES)
+    wrong = random.random(len(rows)) < WRONG
+    told = np.where(wrong, told + random.integers(1, len(CLASSES), len(rows)), told) % len(CLASSES)
+    turn = np.array(
+        [[math.cos(pose[2]), -math.sin(pose[2]), 0.0], [math.sin(pose[2]), math.cos(pose[2]), 0.0],
+         [0.0, 0.0, 1.0]]
+    )  # fmt: skip
+    place = np.array([pose[0], pose[1], 0.0])
+    return Detections(
+        stamp_ns,
+        place + far[:, None] * ahead,
+        covariances,
+        [{CLASSES[each]: 1.0} for each in told],
+        np.zeros((len(rows), 3)),
+        FieldOfView(place, turn, FIELD_OF_VIEW, 1.0, RANGE_M),
+    )
+
+
+def moments(
+    recording: Recording, robot: int, seed: int, settings: TrackerSettings = TRACKER
+) -> list[Moment]:
+    """Return what a robot knows by itself, at each step; its poses are true."""
+    random = np.random.default_rng((seed, robot))
+    tracker = Tracker(settings)
+    rows = recording.measurements[robot]
+    times, starts = np.unique(rows[:, 0], return_index=True)
+    poses = recording.pose(robot, times)
+    looks = list(zip(times, np.split(rows, starts[1:]), poses, strict=True))
+    begin = min(table[0, 0] for table in recording.measurements.values())
+    end = max(table[-1, 0] for table in recording.measurements.values())
+    found = []
+    done = 0
+    for time in np.arange(begin, end + STEP_S, STEP_S).tolist():
+        view = None
+        while done < len(looks) and looks[done][0] <= time:
+            stamp_ns = int(looks[done][0] * SECOND)
+            seen = detections(looks[done][1], looks[done][2], random, stamp_ns)
+            tracker.update(seen, stamp_ns)
+            view = seen.view
+            done += 1
+        stamp_ns = int(time * SECOND)
+        x, y, heading = recording.pose(robot, np.array([time]))[0].tolist()
+        found.append(Moment(stamp_ns, tracker.tracks(stamp_ns), (x, y, 0.0, heading), view))
+    return found
+
+
+class Robot:
+    """One robot: its map, and the relay that takes its pages to the others."""
+
+    def __init__(self, robot: int, seed: int, known: MapSettings) -> None:
+        self.name = NAMES[robot]
+        self.map = ObjectMap(known, 1)
+        self.bytes = 0
+        self._sequence = 0
+        self._now_ns = 0
+        config = RelayConfig(self.name, tuple(NAMES.values()), 1, round(TICK_S * 1e6))
+        self.relay = Relay(config, Random(f'{seed}/{robot}'), self._admit)
+
+    def _admit(self, item: RelayItem) -> int:
+        page = PAGES.decode(item.body)
+        number = int(item.topic.removeprefix('objects/'))
+        taken = self.map.receive(item.origin, item.incarnation, number, page, self._now_ns)
+        return FOR_EVER if taken else KNOWN
+
+    def step(self, moment: Moment) -> None:
+        """Look, and tell the others what is new."""
+        self._now_ns = moment.stamp_ns
+        if moment.view is not None:
+            self.map.look(moment.tracks, moment.view, moment.stamp_ns)
+        pages = self.map.publish(moment.tracks, moment.stamp_ns, moment.stamp_ns, moment.pose)
+        for number, page in pages:
+            self._sequence += 1
+            body = PAGES.encode(page)
+            self.bytes += len(body)
+            self.relay.put(RelayItem(self.name, 1, self._sequence, f'objects/{number}', body))
+
+
+@dataclass(frozen=True, slots=True)
+class Radio:
+    """
+    What becomes of messages.
+
+    :param loss: share that is lost, at each receiver by itself.
+    :param split: between which shares of the time the first robots hear nothing of the others.
+    :param apart: how many robots are on the first side.
+    """
+
+    loss: float = 0.0
+    split: tuple[float, float] = (2.0, 2.0)
+    apart: int = 2
+
+
+def run(
+    known: dict[int, list[Moment]],
+    radio: Radio,
+    seed: int,
+    watch: Callable[[float, list[Robot]], None] = lambda share, robots: None,
+) -> list[Robot]:
+    """
+    Let the robots share what they know, from the beginning to the end.
+
+    :param watch: is called after each step, with the share of the time that has passed.
+    """
+    random = Random(seed)
+    robots = [Robot(robot, seed, settings(NAMES[robot])) for robot in ROBOTS]
+    steps = len(known[ROBOTS[0]])
+    for step in range(steps):
+        share = step / steps
+        for robot, number in zip(robots, ROBOTS, strict=True):
+            robot.step(known[number][step])
+        exchange(robots, radio, random, radio.split[0] <= share < radio.split[1])
+        watch(share, robots)
+    return robots
+
+
+def exchange(robots: list[Robot], radio: Radio, random: Random, cut: bool) -> None:
+    """Let the messages of one step through."""
+    for _ in range(round(STEP_S / TICK_S)):
+        for sender, receiver, message in _messages(robots):
+            if cut and (sender < radio.apart) != (receiver < radio.apart):
+                continue
+            if random.random() >= radio.loss:
+                robots[receiver].relay.receive(robots[sender].name, message)
+
+
+def _messages(robots: list[Robot]) -> Iterator[tuple[int, int, object]]:
+    """Yield what leaves within one tick: sender, receiver and message."""
+    sent = []
+    for place, robot in enumerate(robots):
+        robot.relay.pass_time(1)
+        effects = robot.relay.take_effects()
+        sent += [(place, send.message) for send in (effects.send if effects is not None else ())]
+    for sender, message in sent:
+        for receiver in range(len(robots)):
+            if receiver != sender:
+                yield sender, receiver, message

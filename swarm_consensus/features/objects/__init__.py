@@ -1,0 +1,1 @@
+"""The object map; see README.md."""

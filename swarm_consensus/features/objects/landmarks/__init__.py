@@ -1,0 +1,1 @@
+"""Localization by the landmarks of the object map, for robots that only have odometry."""

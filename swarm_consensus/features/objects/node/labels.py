@@ -1,0 +1,113 @@
+"""
+Object labels decided by the swarm, with one subject per object in the map.
+
+Robots publish their own classification of an object as beliefs on `<subject>/object_17`. The
+decided label replaces the most likely label in the map.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import numpy as np
+
+from swarm_consensus.decision.policy import Policy
+from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.features.objects.map.identities import Identity
+from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.node.convert import object_name
+from swarm_consensus.features.objects.perception.labels import SCORE_MAX
+from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.runtime.subject_events import BeliefSeen
+
+# Interval at which a robot publishes its belief about a visible object.
+PERIOD_NS = 500_000_000
+# No belief is published if the subject's labels have less total probability than this.
+SHARE_MIN = 0.5
+
+
+class ObjectLabels:
+    """
+    Object labels on one robot.
+
+    :param policy: policy of the subject named in swarm.yaml; it defines the labels.
+    """
+
+    def __init__(self, policy: Policy) -> None:
+        self._policy = policy
+        # Stamp of the last reported observation, by object ID.
+        self._told_ns: dict[int, int] = {}
+        self._decided: dict[str, Decision] = {}
+
+    def subject(self, number: int) -> str:
+        """Return the subject on which an object's label is decided."""
+        return f'{self._policy.name}/{object_name(number)}'
+
+    def beliefs(
+        self, tracks: Tracks, taken_for: Mapping[int, int], now_ns: int
+    ) -> list[BeliefSeen]:
+        """
+        Return this robot's beliefs about the objects it has just seen.
+
+        :param taken_for: object ID by track number.
+        """
+        columns = {name: place for place, name in enumerate(tracks.labels)}
+        known = [columns.get(label) for label in self._policy.labels]
+        told, self._told_ns = self._told_ns, {}
+        found = []
+        for row, number in enumerate(tracks.numbers.tolist()):
+            each = taken_for.get(number)
+            if each is None:
+                continue
+            seen_ns = int(tracks.last_seen_ns[row])
+            self._told_ns[each] = told.get(each, -PERIOD_NS)
+            if seen_ns - self._told_ns[each] < PERIOD_NS or self._is_final(each):
+                continue
+            self._told_ns[each] = seen_ns
+            beliefs = np.exp(tracks.log_beliefs[row])
+            shares = np.array([0.0 if at is None else beliefs[at] for at in known])
+            if shares.sum() < SHARE_MIN:
+                continue
+            # A subject has no background label, so that probability is spread over all labels.
+            scores = min(tracks.existence[row], SCORE_MAX) * shares
+            logs = np.log(scores + (1.0 - scores.sum()) / len(scores))
+            logs -= logs.max()
+            age_ns = max(0, now_ns - seen_ns)
+            found.append(BeliefSeen(self.subject(each), 0, tuple(logs.tolist()), age_ns))
+        return found
+
+    def _is_final(self, number: int) -> bool:
+        """Return whether an object's label is final."""
+        decision = self._decided.get(self.subject(number))
+        return (
+            decision is not None
+            and decision.status is Status.DECIDED
+            and decision.level is Level.COMMITTED
+            and not self._policy.revise
+        )
+
+    def open(self, objects: LikelyObjects | None) -> list[str]:
+        """Return the subjects of objects whose label may still change."""
+        if objects is None:
+            return []
+        known = {number for each in objects.identities for number in (each.id, *each.aliases)}
+        self._decided = {
+            name: self._decided[name] for name in map(self.subject, known) if name in self._decided
+        }
+        return [self.subject(number) for number in sorted(known) if not self._is_final(number)]
+
+    def hear(self, subject: str, decision: Decision) -> bool:
+        """Record the current decision on a subject; return whether it changed."""
+        before = self._decided.get(subject)
+        if not decision.status.answered or decision == before:
+            return False
+        self._decided[subject] = decision
+        return True
+
+    def decided(self, identity: Identity) -> Decision | None:
+        """Return the decision for an object under any of its IDs, or None."""
+        for number in (identity.id, *identity.aliases):
+            decision = self._decided.get(self.subject(number))
+            if decision is not None:
+                return decision
+        return None

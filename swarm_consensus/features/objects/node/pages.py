@@ -1,0 +1,36 @@
+"""
+Serialization of object map pages (docs/wire.md, "Map of objects").
+
+Pages use kind 1, which all releases can read, unless a coordinate exceeds 32 bits.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+from swarm_consensus.features.objects.map.pages import MapPage, is_wide
+from swarm_consensus.features.objects.messages import PAGE_KIND, WIDE_PAGE_KIND
+from swarm_consensus.transport.codec import Codec
+from swarm_consensus.transport.errors import MalformedError
+
+_NARROW: Codec[MapPage] = Codec({PAGE_KIND: MapPage})
+_WIDE: Codec[MapPage] = Codec({WIDE_PAGE_KIND: MapPage})
+
+
+def encode_page(page: MapPage) -> bytes:
+    """Encode a page as an item body."""
+    return (_WIDE if is_wide(page) else _NARROW).encode(page)
+
+
+def decode_page(body: bytes) -> MapPage:
+    """
+    Decode a page from an item body.
+
+    :raises MalformedError: the body is invalid.
+    """
+    with suppress(MalformedError):
+        return _WIDE.decode(body)
+    page = _NARROW.decode(body)
+    if is_wide(page):
+        raise MalformedError(f'a page of kind {PAGE_KIND} has a coordinate beyond 32 bits')
+    return page

@@ -1,0 +1,280 @@
+"""
+3D positions of detected objects: from image boxes to `detections_3d`.
+
+inference_node creates a `PlaceTopics` if its `places` parameter is set, and passes it the
+detections from the model thread. Everything else runs in the executor.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from builtin_interfaces.msg import Time
+from diagnostic_msgs.msg import DiagnosticArray
+import numpy as np
+from numpy.typing import NDArray
+from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
+from rclpy.clock import Clock, ClockType
+from rclpy.qos import QoSProfile, ReliabilityPolicy
+from rclpy.qos_overriding_options import QoSOverridingOptions
+from sensor_msgs.msg import CameraInfo, CompressedImage, Image, LaserScan, PointCloud2
+from vision_msgs.msg import Detection3DArray
+
+from swarm_consensus.composition.picture_topics import (
+    PICTURES,
+    camera_info_topic,
+    is_rectified,
+    places_topic,
+)
+from swarm_consensus.features.objects.node.camera_topic import camera_taker
+from swarm_consensus.features.objects.node.perception_diagnostics import PerceptionDiagnostics
+from swarm_consensus.features.objects.node.perception_messages import (
+    Things,
+    depth_from_serialized,
+    header_from_serialized,
+    scan_from_serialized,
+    things_to_serialized,
+)
+from swarm_consensus.features.objects.node.range_messages import (
+    cloud_from_serialized,
+    compressed_depth_from_serialized,
+)
+from swarm_consensus.features.objects.node.transform_topics import feed_transforms
+from swarm_consensus.features.objects.perception.errors import PerceptionError, Problems
+from swarm_consensus.features.objects.perception.locating import (
+    ImageBoxes,
+    LocatedBoxes,
+    Locating,
+    LocatingSettings,
+    Measured,
+    RangeSource,
+)
+from swarm_consensus.features.objects.perception.places import Noise
+from swarm_consensus.features.objects.perception.rigid import quaternion
+from swarm_consensus.nodes.inference_validation import heights_from
+from swarm_consensus.nodes.managed import ManagedNode
+from swarm_consensus.nodes.matched_subscription import MatchedSubscription
+from swarm_consensus.nodes.ordered_tasks import OrderedTasks
+
+DETECTIONS = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
+DIAGNOSTICS_DEPTH = 10
+DEPTH = 2  # queue depth for measurements
+PERIOD_S = 1.0
+# Accepted message types and their readers, by locating method.
+READERS: dict[RangeSource, dict[type, Callable[[bytes], Any]]] = {
+    RangeSource.DEPTH: {
+        Image: depth_from_serialized,
+        CompressedImage: compressed_depth_from_serialized,
+    },
+    RangeSource.SCAN: {LaserScan: scan_from_serialized},
+    RangeSource.CLOUD: {PointCloud2: cloud_from_serialized},
+}
+
+
+def settings_from(values: Mapping[str, Any]) -> LocatingSettings:
+    """Return the settings for places, from validated parameters."""
+    return LocatingSettings(
+        way=RangeSource(values['places']),
+        frame=values['places_frame'],
+        ground_z=values['places_ground'],
+        heights=heights_from(values),
+        rounded=frozenset(values['places_round']),
+        noise=Noise(
+            depth=values['places_depth_deviation'], camera_turn=values['places_camera_deviation']
+        ),
+        wait_s=values['places_wait'],
+    )
+
+
+class PlaceTopics:
+    """
+    Publishes `detections_3d`.
+
+    :param values: parameters of the node, by name.
+    """
+
+    def __init__(self, node: ManagedNode, robot: str, values: Mapping[str, Any]) -> None:
+        topic, camera_topic = places_topic(values), camera_info_topic(values)
+        settings = replace(
+            settings_from(values),
+            topic=topic and node.resolve_topic_name(topic),
+            camera_topic=node.resolve_topic_name(camera_topic),
+        )
+        self._readers = READERS.get(settings.way, {})
+        picture = values['topic'] or PICTURES[values['input']]
+        self._node = node
+        self._locating = Locating(settings)
+        self._destroyed = False
+        self._tasks = OrderedTasks()
+        # Problems with transforms and calibrations, as opposed to detections.
+        self._problems = Problems()
+        self._group = MutuallyExclusiveCallbackGroup()
+        self._subscriptions: list[Any] = []
+        self._matched: list[MatchedSubscription] = []
+        self._publisher = node.create_lifecycle_publisher(
+            Detection3DArray,
+            'detections_3d',
+            DETECTIONS,
+            qos_overriding_options=QoSOverridingOptions.with_default_policies(),
+        )
+        self._diagnostics_publisher = node.create_lifecycle_publisher(
+            DiagnosticArray, '/diagnostics', DIAGNOSTICS_DEPTH
+        )
+        locating = self._locating
+        self._diagnostics = PerceptionDiagnostics(
+            node, robot, 'places', locating.problems, self._problems, locating.unseen
+        )
+        self._transform_feed = feed_transforms(
+            locating.transforms,
+            self._listen,
+            self._problems,
+            self._on_transforms,
+            resolve=node.resolve_topic_name,
+        )
+        self._match(
+            camera_topic,
+            (CameraInfo,),
+            camera_taker(self._on_camera, self._problems, is_rectified(picture)),
+        )
+        if self._readers:
+            self._match(topic, tuple(self._readers), self._on_measurement)
+        self._timer = node.create_timer(
+            PERIOD_S,
+            self._on_timer,
+            callback_group=self._group,
+            clock=Clock(clock_type=ClockType.STEADY_TIME),
+        )
+
+    def destroy(self) -> None:
+        """Destroy the entities."""
+        self._destroyed = True
+        self._node.destroy_timer(self._timer)
+        for matched in self._matched:
+            matched.destroy()
+        for subscription in self._subscriptions:
+            self._node.destroy_subscription(subscription)
+        self._node.destroy_lifecycle_publisher(self._publisher)
+        self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
+
+    def expect(self, frame_id: str, stamp_ns: int) -> None:
+        """Retain the data for the image that the model is starting on; thread-safe."""
+        self._in_executor(lambda: self._locating.expect(frame_id, stamp_ns))
+
+    def locate(
+        self,
+        stamp: Time,
+        frame_id: str,
+        boxes: NDArray[Any],
+        scores: NDArray[Any],
+        classes: NDArray[Any],
+        labels: Sequence[str],
+    ) -> None:
+        """
+        Queue the detections of one image for locating; thread-safe.
+
+        :param frame_id: camera frame.
+        :param boxes: left, top, right and bottom in image pixels, [n, 4].
+        :param scores: 0 to 1, [n].
+        :param classes: label index of each box, [n].
+        """
+        found = ImageBoxes(
+            frame_id,
+            stamp.sec * 1_000_000_000 + stamp.nanosec,
+            np.array(boxes, np.float64).reshape(-1, 4),
+            scores.tolist(),
+            [labels[number] for number in classes.tolist()],
+        )
+
+        def add() -> None:
+            self._locating.add(found, self._node.get_clock().now().nanoseconds)
+            self._step()
+
+        self._in_executor(add)
+
+    def _in_executor(self, work: Callable[[], None]) -> None:
+        def run() -> None:
+            # The node may have been cleaned up since the model handed this over.
+            if not self._destroyed:
+                work()
+
+        executor = self._node.executor
+        if executor is not None:
+            self._tasks.create(executor, run)
+
+    # -- in the executor --------------------------------------------------------------------------
+
+    def _listen(
+        self, kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
+    ) -> None:
+        self._subscriptions.append(
+            self._node.create_subscription(
+                kind, topic, callback, qos, callback_group=self._group, raw=True
+            )
+        )
+
+    def _match(
+        self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
+    ) -> None:
+        self._matched.append(
+            MatchedSubscription(self._node, topic, kinds, take, self._problems, self._group, DEPTH)
+        )
+
+    def _on_camera(self, frame: str, camera: Any) -> None:
+        self._locating.know_camera(frame, camera)
+        self._try_again()
+
+    def _on_measurement(self, kind: type, data: bytes) -> None:
+        """Keep a depth image, scan or cloud; it is decoded only if an image needs it."""
+        if not self._publisher.is_activated:
+            return
+        try:
+            stamp_ns, frame = header_from_serialized(data)
+        except PerceptionError as error:
+            self._problems.add(error)
+            return
+        read = self._readers[kind]
+        self._locating.measure(Measured(frame, stamp_ns, lambda: read(data), len(data)))
+        self._try_again()
+
+    def _on_transforms(self, frames: set[str]) -> None:
+        if frames & self._locating.awaited:
+            self._step()
+
+    def _try_again(self) -> None:
+        if self._locating.waits:
+            self._step()
+
+    def _step(self) -> None:
+        for found in self._locating.step(self._node.get_clock().now().nanoseconds):
+            self._publisher.publish(things_to_serialized(_things(found)))
+
+    def _on_timer(self) -> None:
+        for matched in self._matched:
+            matched.look_for_publisher()
+        locating = self._locating
+        locating.collect()
+        self._try_again()
+        values = {
+            'detections used': locating.taken,
+            'transforms': self._node.resolve_topic_name(self._transform_feed.topic),
+        }
+        silent = [each.name for each in self._matched if each.is_silent]
+        self._diagnostics_publisher.publish(
+            self._diagnostics.report(locating.taken, values, silent, locating.warning)
+        )
+
+
+def _things(found: LocatedBoxes) -> Things:
+    count = len(found.places)
+    return Things(
+        found.frame,
+        found.stamp_ns,
+        [''] * count,
+        np.array([place.position for place in found.places]).reshape(-1, 3),
+        np.array([place.covariance for place in found.places]).reshape(-1, 3, 3),
+        [{label: score} for label, score in zip(found.labels, found.scores, strict=True)],
+        np.array([place.size for place in found.places]).reshape(-1, 3),
+        quaternion(found.up),
+    )

@@ -1,0 +1,105 @@
+"""Decoding of serialized compressed depth images and point clouds."""
+
+from __future__ import annotations
+
+import struct
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.features.objects.perception.clouds import points_of_cloud
+from swarm_consensus.features.objects.perception.compressed_depth import (
+    HEADER,
+    PIXELS_MAX,
+    decode_rvl,
+    dequantize,
+)
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.features.objects.perception.surfaces import DEPTH_ENCODINGS, DepthPicture
+from swarm_consensus.inference.compressed import decode
+from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.nodes.cdr import ORDERS, CdrReader
+
+PNG_SIGNATURE = b'\x89PNG'
+
+
+def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
+    """
+    Return the depth in a sensor_msgs/CompressedImage: `compressedDepth`, or a plain 16-bit PNG.
+
+    :raises PerceptionError: the message is not a depth image or cannot be decoded.
+    """
+    try:
+        reader = _after_header(data)
+        form = reader.text()
+        payload = bytes(_octets(reader, data))
+    except (KeyError, struct.error, ValueError):
+        raise PerceptionError('bad_depth', 'the depth message is no CompressedImage') from None
+    # Example: "16UC1; compressedDepth rvl". Older versions name no codec and use PNG.
+    encoding, _, transport = (each.strip() for each in form.partition(';'))
+    if payload.startswith(PNG_SIGNATURE) and encoding != '32FC1':
+        return DepthPicture(_decode_png(payload), DEPTH_ENCODINGS['16UC1'][1])
+    codec = transport.removeprefix('compressedDepth').strip()
+    if encoding not in DEPTH_ENCODINGS or codec not in ('', 'png', 'rvl'):
+        raise PerceptionError(
+            'bad_depth',
+            f'a compressed depth image in the format {form[:60]!r}: compressedDepth of 16UC1 or '
+            '32FC1 is needed, as png or rvl',
+        )
+    header, body = payload[: HEADER.size], payload[HEADER.size :]
+    items = decode_rvl(body) if codec == 'rvl' else _decode_png(body)
+    if encoding == '32FC1':
+        return dequantize(items, header)
+    return DepthPicture(items, DEPTH_ENCODINGS[encoding][1])
+
+
+def cloud_from_serialized(data: bytes) -> NDArray[np.float64]:
+    """
+    Return the valid points of a sensor_msgs/PointCloud2 in its own frame, shape (n, 3).
+
+    :raises PerceptionError: the message is invalid.
+    """
+    try:
+        reader = _after_header(data)
+        height, width = reader.length(), reader.length()
+        fields = {}
+        for _ in range(reader.length()):
+            name, offset, (datatype,) = reader.text(), reader.length(), reader.numbers('B', 1)
+            reader.length()  # count
+            fields[name] = (offset, int(datatype))
+        (is_bigendian,) = reader.numbers('B', 1)
+        point_step, row_step = reader.length(), reader.length()
+        points = _octets(reader, data)
+    except (KeyError, struct.error, ValueError):
+        raise PerceptionError('bad_cloud', 'the cloud message is no PointCloud2') from None
+    return points_of_cloud(
+        points,
+        fields=fields,
+        height=height,
+        width=width,
+        point_step=point_step,
+        row_step=row_step,
+        is_bigendian=bool(is_bigendian),
+    )
+
+
+def _after_header(data: bytes) -> CdrReader:
+    reader = CdrReader(data, ORDERS[data[:2]])
+    reader.stamp_ns()
+    reader.text()
+    return reader
+
+
+def _octets(reader: CdrReader, data: bytes) -> memoryview:
+    size = reader.length()
+    return memoryview(data)[reader.at : reader.at + size]
+
+
+def _decode_png(data: bytes) -> NDArray[np.uint16]:
+    try:
+        pixels = decode(data, PIXELS_MAX)
+    except FrameError as error:
+        raise PerceptionError('bad_depth', f'invalid compressed depth: {error}') from None
+    if pixels.items.dtype != np.uint16:
+        raise PerceptionError('bad_depth', 'the compressed depth image has 8 bits instead of 16')
+    return pixels.items.reshape(pixels.geometry.height, pixels.geometry.width)

@@ -1,0 +1,1 @@
+"""Runtime behaviour of the object map. Imports no ROS."""

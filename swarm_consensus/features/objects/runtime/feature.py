@@ -1,0 +1,75 @@
+"""
+Exchanges the pages of the shared object map between robots.
+
+Their objects are detected and matched outside this loop (features/objects/map), because that takes
+longer than a step may.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.features.objects.messages import (
+    WIDE_PAGE_FORMAT,
+    WIDE_PAGE_KIND,
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
+from swarm_consensus.protocols.fusion.messages import RelayItem
+from swarm_consensus.runtime.core import Core
+from swarm_consensus.runtime.events import Output
+from swarm_consensus.runtime.features import Feature
+
+NAME = 'objects'
+# Format that introduced object pages.
+FORMAT = 4
+PAGES_MAX = 64
+PAGE_BYTES_MAX = 8_192
+# MessagePack header of a two-item array, followed by the kind.
+WIDE_PREFIX = bytes((0x92, WIDE_PAGE_KIND))
+
+
+class ObjectFeature(Feature):
+    """Runtime feature that exchanges object map pages."""
+
+    requests = (ObjectPagesUpdate,)
+
+    @classmethod
+    def is_wanted(cls, core: Core) -> bool:
+        """Return whether this robot has the shared map."""
+        return core.config.objects
+
+    def __init__(self, core: Core) -> None:
+        self._state = core.state
+        self._carried = core.carried
+        self._carried.listen(NAME, self._take)
+        self._dropped = core.deciding.dropped
+        # Latest page of each number, held back until all robots support its format.
+        self._held: dict[int, bytes] = {}
+        self._wide_waiting = False
+        self._came: list[ObjectPageNotification] = []
+
+    def handle(self, request: ObjectPagesUpdate, now_ns: int, outputs: list[Output]) -> None:
+        """Queue new pages for the peers."""
+        self._held.update(request.pages)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Forward incoming and outgoing pages."""
+        outputs += self._came
+        self._came.clear()
+        if self._held and self._state.format >= FORMAT:
+            for number, page in tuple(self._held.items()):
+                if self._state.format >= WIDE_PAGE_FORMAT or not page.startswith(WIDE_PREFIX):
+                    self._carried.put(NAME, str(number), self._held.pop(number))
+            if self._wide_waiting != bool(self._held):
+                self._wide_waiting = bool(self._held)
+                outputs.append(WidePagesNotification(self._wide_waiting))
+
+    def _take(self, item: RelayItem) -> bool:
+        number = item.topic.rpartition('/')[2]
+        if not number.isdecimal() or int(number) >= PAGES_MAX or len(item.body) > PAGE_BYTES_MAX:
+            self._dropped['NO_PAGE'] += 1
+            return False
+        self._came.append(
+            ObjectPageNotification(item.origin, item.incarnation, int(number), item.body)
+        )
+        return True

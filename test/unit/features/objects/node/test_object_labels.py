@@ -1,0 +1,93 @@
+"""What an object is: each robot says what it sees itself, and the map has what was decided."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import math
+
+import numpy as np
+import pytest
+from rclpy.serialization import deserialize_message
+from swarm_testing.virtual_swarm import policy
+
+from swarm_consensus.decision.types import Decision, Level, Status
+from swarm_consensus.features.objects.map.identities import Identity
+from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.node.convert import map_to_serialized
+from swarm_consensus.features.objects.node.labels import PERIOD_NS, ObjectLabels
+from swarm_consensus.features.objects.perception.tracker import Tracks
+from swarm_consensus.msg import ObjectMap
+
+THING = policy(3, name='thing', labels=('cup', 'jug'))
+SEEN_NS = 10 * PERIOD_NS
+MAP = LikelyObjects(
+    1,
+    (Identity(3, (7,)), Identity(4)),
+    np.zeros((2, 3)),
+    np.zeros((2, 3, 3)),
+    np.zeros((2, 3)),
+    np.zeros((2, 3)),
+    np.array([0.9, 0.9]),
+    ('cup', 'jug'),
+    np.array([[0.6, 0.4, 0.0], [0.9, 0.1, 0.0]]),
+    (('a',), ('a',)),
+)
+
+
+def tracks(*beliefs: tuple[float, float, float], seen_ns: int = SEEN_NS) -> Tracks:
+    """Return tracks 1, 2, ... that are a jug, a cup or a dog with these probabilities."""
+    count = len(beliefs)
+    times = np.full(count, seen_ns)
+    return Tracks(
+        np.arange(1, count + 1),
+        np.zeros((count, 6)),
+        np.zeros((count, 6, 6)),
+        np.zeros((count, 3)),
+        np.zeros(count),
+        np.ones(count),
+        times,
+        times,
+        ('jug', 'cup', 'dog'),
+        np.log(beliefs),
+    )
+
+
+def decided(choice: str, status: Status = Status.DECIDED) -> Decision:
+    return Decision(
+        'thing/object_7', 1, choice, b'', 0.97, Level.COMMITTED, status, 5, 1, 'a', (), 0.0, ''
+    )
+
+
+def test_a_robot_says_what_it_sees_in_the_labels_of_the_subject_and_not_too_often() -> None:
+    labels = ObjectLabels(THING)
+    seen = tracks((0.2, 0.8, 0.0001), (0.1, 0.1, 0.8), (0.5, 0.5, 0.0001))
+    # The third track is none of the map yet, the second is most likely something else.
+    (belief,) = labels.beliefs(seen, {1: 3, 2: 4}, SEEN_NS + 5)
+    assert (belief.subject, belief.age_ns) == ('thing/object_3', 5)
+    assert belief.log_likelihood == pytest.approx((0.0, math.log(0.25)), abs=0.05)
+    assert labels.beliefs(seen, {1: 3, 2: 4}, SEEN_NS + PERIOD_NS) == []
+    again = tracks((0.2, 0.8, 0.0001), seen_ns=SEEN_NS + PERIOD_NS)
+    assert len(labels.beliefs(again, {1: 3}, SEEN_NS + PERIOD_NS)) == 1
+
+
+def test_a_weak_track_gives_a_weak_belief() -> None:
+    weak = replace(tracks((1e-9, 1.0, 1e-9)), existence=np.array([0.6]))
+    (belief,) = ObjectLabels(THING).beliefs(weak, {1: 3}, SEEN_NS)
+    assert belief.log_likelihood == pytest.approx((0.0, math.log(0.2 / 0.8)))
+
+
+def test_what_is_decided_stands_in_the_map_whatever_the_object_is_called_by_now() -> None:
+    labels = ObjectLabels(THING)
+    assert labels.open(MAP) == ['thing/object_3', 'thing/object_4', 'thing/object_7']
+    assert labels.hear('thing/object_7', decided('jug'))
+    assert not labels.hear('thing/object_7', decided('jug'))
+    assert labels.open(MAP) == ['thing/object_3', 'thing/object_4']
+    message = deserialize_message(map_to_serialized(MAP, 'map', 0, labels.decided), ObjectMap)
+    first, second = message.objects
+    assert (first.labels, first.level, first.status) == (['jug'], Level.COMMITTED, Status.DECIDED)
+    assert list(first.probabilities) == pytest.approx([0.9 * 0.4])
+    assert (second.labels[0], second.level) == ('cup', Level.FUSED)
+    # Nothing more is said of what is decided for good; a guess may still be replaced.
+    assert labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS) == []
+    labels.hear('thing/object_7', replace(decided('jug'), status=Status.LOW_CONFIDENCE))
+    assert len(labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS)) == 1

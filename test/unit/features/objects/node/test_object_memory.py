@@ -1,0 +1,74 @@
+"""What a robot remembers of the map outlives it, and a file that is damaged does no harm."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from swarm_consensus.features.objects.map.identities import Remembered
+from swarm_consensus.features.objects.node.saved_map import FILE, ObjectMemory
+
+CUP = Remembered(17, 'Täßchen', (1.0, -2.5, 0.125))
+JUG = Remembered(3, 'jug', (0.0, 0.0, 0.0))
+
+
+def reopened(folder: Path, warnings: list[str]) -> tuple[Remembered, ...]:
+    memory = ObjectMemory(warnings.append)
+    try:
+        return memory.open(folder)
+    finally:
+        memory.close()
+
+
+def test_what_is_known_is_there_again(tmp_path: Path) -> None:
+    warnings: list[str] = []
+    memory = ObjectMemory(warnings.append)
+    assert memory.open(tmp_path) == ()
+    memory.save((CUP,), 100.0)
+    memory.save((CUP, JUG), 101.1)
+    memory.close()
+    assert reopened(tmp_path, warnings) == (CUP, JUG)
+    assert warnings == []
+
+
+def test_a_thing_that_moves_is_written_now_and_then(tmp_path: Path) -> None:
+    memory = ObjectMemory(print)
+    memory.open(tmp_path)
+    memory.save((CUP,), 100.0)
+    away = Remembered(17, 'Täßchen', (9.0, 0.0, 0.0))
+    memory.save((away,), 130.0)
+    memory.close()
+    assert reopened(tmp_path, []) == (CUP,)
+    memory = ObjectMemory(print)
+    memory.open(tmp_path)
+    memory.save((away,), 170.0)
+    memory.close()
+    assert reopened(tmp_path, []) == (away,)
+
+
+@pytest.mark.parametrize(
+    'data',
+    [
+        b'', b'\xff', b'[]', b'{"version": 2}', b'{"version": 1, "objects": [[0, "a", 1, 2, 3]]}',
+        b'{"version": 1, "objects": [[1, "a", 1, 2]]}', b'{"version": 1, "objects": 5}',
+        b'{"version": 1, "objects": [[1, "a", NaN, 2, 3]]}',
+    ],
+)  # fmt: skip
+def test_a_damaged_file_is_put_aside_and_named(tmp_path: Path, data: bytes) -> None:
+    (tmp_path / FILE).write_bytes(data)
+    warnings: list[str] = []
+    assert reopened(tmp_path, warnings) == ()
+    assert len(warnings) == 1 and 'damaged' in warnings[0]
+    assert (tmp_path / 'objects.damaged').read_bytes() == data
+    assert not (tmp_path / FILE).exists()
+
+
+def test_a_folder_that_cannot_be_written_is_named_once(tmp_path: Path) -> None:
+    warnings: list[str] = []
+    memory = ObjectMemory(warnings.append)
+    memory.open(tmp_path / 'missing')
+    memory.save((CUP,), 1.0)
+    memory.save((CUP, JUG), 2.0)
+    memory.close()
+    assert len(warnings) == 1 and 'cannot be written' in warnings[0]

@@ -1,0 +1,99 @@
+"""How the frames of two robots lie to each other, by the objects that both have seen."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import math
+
+import numpy as np
+from numpy.typing import NDArray
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.objects.map.alignment import (
+    Alignment,
+    AlignmentSettings,
+    Landmarks,
+    align,
+)
+
+Floats = NDArray[np.float64]
+
+
+class Room:
+    """Objects of three labels in a room, and what robots with frames of their own know of it."""
+
+    def __init__(self, seed: int, count: int = 20) -> None:
+        self.random = np.random.default_rng(seed)
+        self.places = (self.random.random((count, 2)) - 0.5) * 12.0
+        labels = self.random.integers(3, size=count)
+        self.beliefs = np.full((count, 4), 0.03)
+        self.beliefs[np.arange(count), labels] = 0.91
+
+    def known(self, which: Floats, heading: float, shift: Floats) -> Landmarks:
+        """Return some objects in the frame that lies so in the room, off by 5 cm."""
+        cosine, sine = math.cos(heading), math.sin(heading)
+        turned = (self.places[which] - shift) @ np.array([[cosine, -sine], [sine, cosine]])
+        off = self.random.normal(0.0, 0.05, turned.shape)
+        return landmarks(turned + off, self.beliefs[which])
+
+
+def landmarks(places: Floats, beliefs: Floats, deviation: float = 0.05) -> Landmarks:
+    return Landmarks(places, beliefs, np.full(len(places), deviation))
+
+
+def find(one: Landmarks, other: Landmarks) -> Alignment | None:
+    return align(AlignmentSettings(), one, other)
+
+
+@seeds(40)
+def test_it_finds_the_transform_by_the_objects_that_both_know(seed: int) -> None:
+    room = Room(seed)
+    mine, theirs = (room.random.permutation(20)[:15] for _ in range(2))
+    heading, shift = room.random.uniform(-3.0, 3.0), room.random.normal(0.0, 5.0, 2)
+    one = room.known(mine, heading, shift)
+    found = find(one, room.known(theirs, 0.0, np.zeros(2)))
+    assert found is not None
+    apart = np.linalg.norm(found.apply(one.places) - room.places[mine], axis=1)
+    assert apart.max() < 0.3
+    # It says how sure it is.
+    assert math.sin(abs(found.heading - heading)) < 5.0 * found.turn_deviation
+
+
+@seeds(40)
+def test_it_refuses_to_match_two_rooms(seed: int) -> None:
+    one, other = Room(seed), Room(seed + 1_000_000)
+    assert find(
+        one.known(np.arange(15), 1.0, np.ones(2)), other.known(np.arange(15), 0.0, np.zeros(2))
+    ) is None  # fmt: skip
+
+
+def test_it_refuses_a_place_that_looks_like_two_others() -> None:
+    """Three tables with the same things on them: which one is it?"""
+    table = np.array([[0.0, 0.0], [1.3, 0.0], [0.4, 1.1], [1.6, 0.9], [0.9, 2.0], [2.0, 2.2]])
+    beliefs = np.full((6, 4), 0.03)
+    beliefs[np.arange(6), np.arange(6) % 3] = 0.91
+    tables = np.concatenate((table, table + [5.0, 0.0], table + [0.0, 6.0]))
+    both = landmarks(tables, np.tile(beliefs, (3, 1)))
+    assert find(landmarks(table, beliefs), both) is None
+    # With what stands around it, it is clear.
+    around = np.array([[-1.0, -1.0], [3.0, -1.4], [-1.5, 2.6]])
+    known = np.full((3, 4), 0.03)
+    known[:, 0] = 0.91
+    one = landmarks(np.concatenate((table, around)), np.concatenate((beliefs, known)))
+    other = landmarks(
+        np.concatenate((tables, around)), np.concatenate((np.tile(beliefs, (3, 1)), known))
+    )
+    found = find(one, other)
+    assert found is not None
+    assert np.linalg.norm(found.shift) < 0.1
+
+
+def test_too_few_objects_say_nothing_nor_do_those_that_may_be_anywhere() -> None:
+    room = Room(3, 4)
+    one = room.known(np.arange(4), 1.0, np.ones(2))
+    other = room.known(np.arange(4), 0.0, np.zeros(2))
+    assert find(one, other) is not None
+    assert find(one.first(3), other.first(3)) is None
+    vague = np.full(4, 0.6)
+    assert find(replace(one, deviations=vague), replace(other, deviations=vague)) is None
+    assert find(one.first(0), other) is None

@@ -1,0 +1,86 @@
+"""Robots with nothing but odometry find out where they are in one frame, and share a map there."""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+from swarm_testing.odometry_team import OdometryTeam
+
+from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
+from swarm_consensus.features.objects.map.alignment import Alignment, fitted
+from swarm_consensus.features.objects.map.frames import frame_name
+
+Floats = NDArray[np.float64]
+
+
+def truth_of(team: OdometryTeam) -> Alignment:
+    """Return where the frame of the map is in truth, by where the robots are on it."""
+    places = [robot.place for robot in team.robots]
+    assert all(place is not None for place in places), [
+        robot.located and robot.located.reason for robot in team.robots
+    ]
+    return fitted(np.array(places), np.array([robot.pose[:2] for robot in team.robots]))
+
+
+def errors_of(team: OdometryTeam, way: Alignment) -> Floats:
+    """Return how far each robot is from where its transform says."""
+    places = way.apply(np.array([robot.place for robot in team.robots]))
+    return np.linalg.norm(places - [robot.pose[:2] for robot in team.robots], axis=1)
+
+
+def test_robots_find_one_frame_which_outlasts_the_robot_that_founded_it() -> None:
+    team = OdometryTeam(3, seed=1)
+    team.go(6.0)
+    for robot in team.robots:
+        # Nothing is claimed before it is known.
+        assert robot.place is None and robot.map.objects() is None
+        assert robot.located is not None and 'objects' in robot.located.reason
+    team.go(54.0)
+    way = truth_of(team)
+    assert errors_of(team, way).max() < 0.3
+    for robot in team.robots:
+        objects = robot.map.objects()
+        assert objects is not None
+        apart = np.linalg.norm(way.apply(objects.positions[:, :2])[:, None] - team.things, axis=2)
+        assert len(objects) >= 15 and apart.min(axis=1).max() < 0.5
+        assert [each.id for each in objects.identities] == [
+            each.id for each in team.robots[0].map.objects().identities
+        ]
+        np.testing.assert_allclose(objects.positions[:, 2], 0.4, atol=0.05)
+
+    founder = team.robots[0].map.frame[1]
+    team.restart(team.names.index(founder))
+    team.go(40.0)
+    assert {robot.map.frame for robot in team.robots} == {team.robots[1].map.frame}
+    assert team.robots[1].map.frame[1] == founder
+    # The frame is where it was, although odometry has drifted on.
+    assert errors_of(team, way).max() < 0.5
+
+
+def test_both_parts_of_a_split_team_keep_the_frame() -> None:
+    team = OdometryTeam(4, seed=2)
+    team.go(40.0)
+    way, frame = truth_of(team), team.robots[0].map.frame
+    team.apart = frozenset(team.names[2:])
+    team.go(30.0)
+    assert errors_of(team, way).max() < 0.4
+    team.apart = frozenset()
+    team.go(6.0)
+    assert errors_of(team, way).max() < 0.4
+    assert {robot.map.frame for robot in team.robots} == {frame}
+
+
+def test_a_robot_alone_knows_the_frame_of_an_earlier_boot() -> None:
+    team = OdometryTeam(2, seed=4)
+    team.go(50.0)
+    way = truth_of(team)
+    known = team.robots[0].map
+    team.restart(0, SavedLandmarks(known.frame, known.remembered()))
+    del team.robots[1]
+    ids = {each.id for each in known.objects().identities}
+    team.go(40.0)
+    assert errors_of(team, way).max() < 0.4
+    placed = team.robots[0].located.placed
+    assert placed is not None and frame_name(placed) == known.frame
+    again = {each.id for each in team.robots[0].map.objects().identities}
+    assert len(again) >= 8 and len(again & ids) >= 0.8 * len(again)

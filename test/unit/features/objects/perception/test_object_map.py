@@ -1,0 +1,424 @@
+"""One map of objects: the same on all robots, whatever happens to what they tell each other."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+from numpy.typing import NDArray
+import pytest
+from swarm_testing.object_team import PAGES, Member, Team
+from swarm_testing.seeds import seeds
+
+from swarm_consensus.features.objects.map.alignment import Alignment
+from swarm_consensus.features.objects.map.association import AssociationSettings, associate, fused
+from swarm_consensus.features.objects.map.estimates import IN_MAP, TeamTracks
+from swarm_consensus.features.objects.map.frames import frame_name, placement
+from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.map.pages import Denial, MapPage, TrackReport
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.transport.errors import EncodeError, MalformedError
+
+Thing = tuple[str, NDArray[np.float64]]
+
+
+def thing(label: str, *place: float) -> Thing:
+    return label, np.array(place)
+
+
+CUP, CHAIR = thing('cup', 1.0, 0.0, 0.5), thing('chair', -2.0, 1.0, 0.5)
+# 0.2 m from the cup, and something else.
+BOWL = thing('bowl', 1.2, 0.0, 0.5)
+
+
+def ids(objects: LikelyObjects) -> list[int]:
+    return [each.id for each in objects.identities]
+
+
+def assert_same(team: Team) -> LikelyObjects:
+    """Assert that all robots have the same map, and return it."""
+    first, *others = [robot.objects() for robot in team.robots]
+    for other in others:
+        assert other.identities == first.identities
+        assert other.voters == first.voters
+        np.testing.assert_array_equal(other.positions, first.positions)
+        np.testing.assert_array_equal(other.existence, first.existence)
+    return first
+
+
+def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
+    """Return the id of the one object that is a thing."""
+    label, place = wanted
+    found = [
+        each.id
+        for row, each in enumerate(objects.identities)
+        if objects.label(row) == label and np.linalg.norm(objects.positions[row] - place) < reach
+    ]
+    assert len(found) == 1, f'{label}: {found}'
+    return found[0]
+
+
+@seeds(4, groups=2)
+def test_all_robots_have_each_thing_once_whatever_is_lost_late_or_repeated(seed: int) -> None:
+    random = np.random.default_rng(seed)
+    things = [
+        (label, place)
+        for place in (random.random((12, 3)) - 0.5) * [10.0, 10.0, 1.0]
+        for label, place in (('cup', place), ('bowl', place + [0.2, 0.0, 0.0]))
+    ]
+    team = Team(4, seed=seed, loss=0.4)
+    for _ in range(20):
+        seers = {robot for robot in range(4) if random.random() < 0.7}
+        team.look(things, seers)
+    team.loss = 0.0
+    team.tell()
+    objects = assert_same(team)
+    assert len(objects) == len(things)
+    for each in things:
+        find(objects, each)
+
+
+def test_several_robots_are_nearer_to_the_truth_than_one() -> None:
+    things = [thing('cup', x, y, 0.5) for x in range(-4, 4) for y in range(-4, 4)]
+    truth = np.array([place for _, place in things])
+
+    def error(team: Team) -> float:
+        for _ in range(3):
+            team.look(things)
+        places = team.robots[0].objects().positions
+        apart = np.linalg.norm(places[:, None] - truth, axis=2).min(axis=0)
+        return float(np.sqrt((apart**2).mean()))
+
+    assert error(Team(6)) < 0.6 * error(Team(1))
+
+
+@pytest.mark.parametrize('along_m', [0.1, 10.0, 1_600.0])
+def test_a_place_that_is_known_only_across_a_line_counts_across_it(along_m: float) -> None:
+    """Two such lines meet in one point, however long they are."""
+    lines = np.array([(3.0, 1.0, 2.0), (-1.0, 2.0, 0.5)])
+    lines /= np.linalg.norm(lines, axis=1, keepdims=True)
+    covariances = along_m**2 * lines[:, :, None] * lines[:, None] + 1e-6 * np.eye(3)
+    positions = CUP[1] + 0.5 * along_m * lines
+    tracks = TeamTracks()
+    report = TrackReport(1, 0, (0, 0, 0), (0, 0, 0), (0, 0, 0), (), (), 8, (), ())
+    for robot in ('a', 'b'):
+        tracks.put(robot, 1, 1, MapPage(0, (), (report,)))
+    told = replace(tracks.estimates(), positions=positions, covariances=covariances)
+    settings = AssociationSettings()
+    found = fused(settings, told, np.zeros(2, np.int64), 1)
+    weights = np.linalg.inv(covariances + settings.robot_error**2 * np.eye(3))
+    covariance = np.linalg.inv(weights.sum(axis=0))
+    np.testing.assert_allclose(found.covariances[0], covariance, atol=1e-8)
+    place = covariance @ np.einsum('nij,nj->i', weights, positions)
+    np.testing.assert_allclose(found.positions[0], place, atol=1e-3)
+
+
+def test_after_a_split_one_id_remains_and_the_other_is_its_alias() -> None:
+    team = Team(4)
+    team.sides = (team.names[:2], team.names[2:])
+    for _ in range(6):
+        team.look([CUP, CHAIR])
+    here, there = team.robots[0].objects(), team.robots[3].objects()
+    assert len(here) == len(there) == 2
+    assert not set(ids(here)) & set(ids(there))
+    team.sides = (team.names,)
+    for _ in range(6):
+        team.look([CUP, CHAIR])
+    objects = assert_same(team)
+    for each in (CUP, CHAIR):
+        first, second = find(here, each), find(there, each)
+        assert find(objects, each) == min(first, second)
+        identity = objects.identities[ids(objects).index(min(first, second))]
+        assert max(first, second) in identity.aliases
+
+
+def test_a_robot_that_starts_again_finds_the_ids_that_it_knew() -> None:
+    """So does a whole swarm: nobody is there to tell them."""
+    team = Team(2)
+    for _ in range(6):
+        team.look([CUP, CHAIR])
+    before = assert_same(team)
+    team.robots = [
+        Member(robot.name, team.names, 2, robot.map.remembered()) for robot in team.robots
+    ]
+    for _ in range(6):
+        team.look([CHAIR, CUP])
+    after = assert_same(team)
+    assert {find(after, each) for each in (CUP, CHAIR)} == set(ids(before))
+    assert find(after, CUP) == find(before, CUP)
+
+
+def test_a_thing_that_one_robot_invents_is_outvoted_by_two_that_look_there() -> None:
+    team = Team(3)
+    ghost = thing('cup', 0.0, -3.0, 0.5)
+    for _ in range(6):
+        team.look([CUP, ghost], {0})
+    assert len(team.robots[2].objects()) == 2
+    for _ in range(12):
+        team.look([CUP], {1, 2})
+    objects = assert_same(team)
+    assert len(objects) == 1
+    find(objects, CUP)
+
+
+@pytest.mark.parametrize('off', [(0.3, 0.0, 0.0), (0.0, 1.5, 0.0)])
+def test_a_robot_whose_places_are_off_is_named_and_moves_nothing(off: tuple[float, ...]) -> None:
+    random = np.random.default_rng(5)
+    things = [(('cup', 'bowl', 'box')[n % 3], (random.random(3) - 0.5) * 8.0) for n in range(12)]
+    team = Team(4)
+    team.errors[2] = np.array(off)
+    for _ in range(10):
+        team.look(things)
+    objects = assert_same(team)
+    assert [each.robot for each in team.robots[0].map.doubts()] == ['robot_3']
+    assert f'{np.linalg.norm(off):.1f}' in team.robots[0].map.doubts()[0].reason
+    assert len(objects) == len(things)
+    for each in things:
+        find(objects, each, 0.1)
+
+
+def test_a_robot_that_invents_most_of_what_it_says_is_named_and_not_believed() -> None:
+    random = np.random.default_rng(6)
+    ghosts = [('cup', (random.random(3) - 0.5) * 8.0) for _ in range(20)]
+    team = Team(3)
+    for _ in range(14):
+        team.look([CUP, CHAIR], {1, 2})
+        team.look([CUP, CHAIR, *ghosts], {0})
+    assert len(assert_same(team)) == 2
+    (doubt,) = team.robots[1].map.doubts()
+    assert doubt.robot == 'robot_1'
+    assert 'are not there' in doubt.reason
+
+
+def test_a_robot_that_floods_is_named_and_what_it_sends_is_bounded() -> None:
+    team = Team(3)
+    for _ in range(4):
+        team.look([CUP, CHAIR])
+    flooded = team.robots[0].map
+    now_ns = round(team.time_s * 1e9)
+    page = MapPage(now_ns // 1000, ('cup',), (TRACK,))
+    taken = sum(flooded.receive('robot_3', 1, 5, page, now_ns) for _ in range(5_000))
+    assert taken < 500
+    assert [each.robot for each in flooded.doubts()] == ['robot_3']
+    for _ in range(4):
+        team.look([CUP, CHAIR])
+    find(team.robots[0].objects(), CUP)
+
+
+def test_robots_that_say_where_their_frames_are_have_one_map_with_one_that_has_a_map() -> None:
+    random = np.random.default_rng(8)
+    things = [(('cup', 'bowl', 'box')[n % 3], (random.random(3) - 0.5) * 8.0) for n in range(9)]
+    team = Team(3)
+    frames = {1: (2.0, np.array([3.0, -1.0, 0.0])), 2: (-1.0, np.array([-5.0, 2.0, 0.0]))}
+    team.frames.update(frames)
+    for place in frames:
+        team.robots[place].map.place(1, None)
+    for _ in range(4):
+        team.look(things)
+    # What is somewhere in a frame of its own is nowhere on the map.
+    for robot in team.robots:
+        assert set(robot.objects().voters) == {('robot_1',)}
+    for place, (heading, origin) in frames.items():
+        way = Alignment(heading, origin[:2], (), 0.01, 0.001)
+        team.robots[place].map.place(1, placement(frame_name(IN_MAP), 7, way))
+    for _ in range(8):
+        team.look(things)
+    objects = assert_same(team)
+    assert len(objects) == len(things)
+    assert set(objects.voters) == {tuple(team.names)}
+    for each in things:
+        find(objects, each)
+
+
+def test_a_thing_that_is_taken_away_is_gone_and_has_its_id_when_it_comes_back() -> None:
+    team = Team(3)
+    for _ in range(6):
+        team.look([CUP, CHAIR])
+    known = find(assert_same(team), CUP)
+    for _ in range(30):
+        team.look([CHAIR])
+    assert len(assert_same(team)) == 1
+    for _ in range(6):
+        team.look([CUP, CHAIR])
+    assert find(assert_same(team), CUP) == known
+
+
+def test_a_robot_that_is_gone_is_forgotten_and_one_at_rest_is_not() -> None:
+    team = Team(3)
+    for _ in range(6):
+        team.look([CUP], {1})
+        team.look([CHAIR], {2})
+    assert len(assert_same(team)) == 2
+    gone = team.robots.pop()
+    for _ in range(10):
+        team.time_s += 600.0
+        team.look([CUP], {1})
+    assert len(assert_same(team)) == 1
+    find(team.robots[0].objects(), CUP)
+    # Whoever still has its pages does not bring it back.
+    now_ns = round(team.time_s * 1e9)
+    for number, page in gone.told.items():
+        assert not team.robots[0].map.receive(gone.name, gone.boot, number, page, now_ns)
+
+
+def test_a_thing_that_moves_keeps_its_id() -> None:
+    team = Team(3)
+    start = find_after(team, CUP)
+    label, place = CUP
+    for step in range(24):
+        place = place + [0.1, 0.0, 0.0]
+        # Each of them sees it on a part of its way only.
+        team.look([(label, place), CHAIR], {step // 8, (step // 8 + 1) % 3})
+    objects = assert_same(team)
+    assert find(objects, (label, place), 0.3) == start
+    assert len(objects) == 2
+
+
+def test_a_thing_that_one_robot_has_lost_keeps_its_id_with_whoever_sees_it() -> None:
+    """Nor does what the one last knew of it become another thing."""
+    team = Team(2)
+    start = find_after(team, CUP)
+    label, place = CUP
+    for step in range(30):
+        place = place + [0.15, 0.0, 0.0]
+        team.look([(label, place), CHAIR], {0, 1} if step < 6 else {1})
+    objects = assert_same(team)
+    assert find(objects, (label, place), 0.3) == start
+    assert len(objects) == 2
+
+
+def lost_on_its_way(team: Team, seers: set[int]) -> tuple[int, NDArray[np.float64]]:
+    """Let the cup move off while all see it, then some, then nobody; returns its id and place."""
+    start, place = find_after(team, CUP), CUP[1]
+    for step in range(16):
+        place = place + [0.15, 0.0, 0.0]
+        team.look([('cup', place), CHAIR], None if step < 6 else seers if step < 12 else ())
+    return start, place
+
+
+def test_a_lost_thing_is_where_the_robot_expects_it_that_saw_it_last() -> None:
+    team = Team(3)
+    start, _ = lost_on_its_way(team, {1})
+    objects = assert_same(team)
+    assert objects.voters[ids(objects).index(start)] == ('robot_2',)
+
+
+@pytest.mark.parametrize(('away', 'same'), [(1.0, True), (12.0, False)])
+def test_a_thing_that_all_have_lost_has_its_id_with_whoever_sees_it_next(away, same) -> None:
+    team = Team(3)
+    start, place = lost_on_its_way(team, {1})
+    found = 'cup', place + [0.0, away, 0.0]
+    for _ in range(4):
+        team.look([found, CHAIR], {2})
+    assert (find(assert_same(team), found, 0.3) == start) is same
+
+
+def test_a_thing_that_has_stopped_beside_a_lost_one_keeps_its_id_between_glimpses() -> None:
+    team = Team(1)
+    stops, lost = np.array([0.0, 0.0, 0.0]), np.array([0.0, 5.0, 0.0])
+    for step in range(30):
+        stops = stops + [0.15 if 4 <= step < 14 else 0.0, 0.0, 0.0]
+        lost = lost + [0.05, -0.12, 0.0]
+        team.look([('cup', stops), ('cup', lost)])
+    start = find(assert_same(team), ('cup', stops))
+    for _ in range(3):
+        team.look([], ())
+    team.look([('cup', stops)])
+    assert find(assert_same(team), ('cup', stops)) == start
+
+
+def test_what_robots_agree_on_already_changes_nothing() -> None:
+    """Which tracks are one object is the same with and without their ids."""
+    team = Team(4)
+    things = [thing('cup', x, y, 0.5) for x in (0.0, 0.25, 2.0) for y in (0.0, 0.4, 3.0)]
+    for _ in range(4):
+        team.look(things)
+    known = TeamTracks()
+    for robot in team.robots:
+        for number, page in robot.told.items():
+            known.put(robot.name, robot.boot, number, page)
+    tracks = known.estimates()
+    assert tracks is not None and all(tracks.ids)
+    unnamed = replace(tracks, ids=((),) * len(tracks))
+    settings = AssociationSettings()
+    groups = associate(settings, tracks)
+    assert len(set(groups.tolist())) == len(things)
+    np.testing.assert_array_equal(groups, associate(settings, unnamed))
+
+
+def find_after(team: Team, wanted: Thing) -> int:
+    for _ in range(6):
+        team.look([wanted, CHAIR])
+    return find(assert_same(team), wanted)
+
+
+def test_team_mates_are_no_objects_and_take_none_with_them() -> None:
+    team = Team(3)
+    for step in range(40):
+        x = -4.0 + 0.2 * step
+        team.robots[2].pose = (x, 0.1, 0.0, 0.0)
+        # The others see a robot, which drives past the cup.
+        mate = thing('robot', x, 0.1, 0.3)
+        team.look([CUP, CHAIR, mate], {0, 1})
+    objects = assert_same(team)
+    assert len(objects) == 2
+    find(objects, CUP)
+
+
+def test_what_robots_say_of_still_things_takes_few_bytes() -> None:
+    things = [thing('cup', x, y, 0.5) for x in range(-5, 5) for y in range(-2, 3)]
+    team = Team(2)
+    for _ in range(20):
+        team.look(things)
+    before = team.robots[0].bytes
+    for _ in range(60):
+        team.look(things)
+    assert (team.robots[0].bytes - before) / 30.0 < 3_000.0
+    assert len(assert_same(team)) == len(things)
+
+
+def test_too_many_tracks_are_bounded_and_the_rest_is_told() -> None:
+    random = np.random.default_rng(3)
+    things = [('cup', place) for place in (random.random((700, 3)) - 0.5) * 100.0]
+    team = Team(1)
+    for _ in range(8):
+        team.look(things)
+    assert team.robots[0].map.left_out > 0
+    assert 100 < len(team.robots[0].objects()) <= 512
+
+
+TRACK = TrackReport(
+    number=1, seen_ms=0, position=(0, 0, 0), deviations=(50, 50, 50), skews=(0, 0, 0), size=(),
+    velocity=(), existence=20, labels=((0, 1),), ids=(),
+)  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    ('page', 'reason'),
+    [
+        (MapPage(90_000_000, ('cup',), (TRACK,)), 'ahead of this robot'),
+        (MapPage(0, (), (TRACK,)), 'names a label'),
+        (MapPage(0, ('cup',), (TRACK, TRACK)), 'twice'),
+        (MapPage(0, ('cup',), (replace(TRACK, velocity=(1,)),)), 'velocity'),
+        (MapPage(0, ('cup',), (replace(TRACK, size=(1,)),)), 'size'),
+        (MapPage(0, ('cup',), (replace(TRACK, skews=(0, 0, 2**31 - 1)),)), 'anywhere'),
+        (MapPage(0, ('cup',), (replace(TRACK, velocity=(0, 0, 0, 2**31 - 1)),)), 'anywhere'),
+        (MapPage(0, pose=(1, 2)), 'pose'),
+    ],
+)
+def test_a_page_that_says_nothing_clear_is_refused_and_loses_nothing(
+    page: MapPage, reason: str
+) -> None:
+    team = Team(2)
+    for _ in range(3):
+        team.look([CUP])
+    with pytest.raises(PerceptionError, match=reason):
+        team.robots[0].map.receive('robot_2', 1, 1, PAGES.decode(PAGES.encode(page)), 0)
+    assert len(team.robots[0].objects()) == 1
+
+
+def test_what_is_out_of_bounds_does_not_even_leave_or_arrive() -> None:
+    with pytest.raises(EncodeError, match='MapPage'):
+        PAGES.encode(MapPage(0, denied=(Denial(0, 0, 0),)))
+    with pytest.raises(MalformedError):
+        PAGES.decode(PAGES.encode(MapPage(0))[:-1])

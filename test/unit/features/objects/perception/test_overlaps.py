@@ -1,0 +1,107 @@
+"""Things that hide parts of each other: how far each is, and which edges of its box are its own."""
+
+from __future__ import annotations
+
+import numpy as np
+import pytest
+from swarm_testing.seen_things import camera_at
+
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.features.objects.perception.overlaps import Distances, Overlaps
+from swarm_consensus.features.objects.perception.places import (
+    Noise,
+    from_depth,
+    from_ground,
+    from_size,
+)
+from swarm_consensus.features.objects.perception.surfaces import (
+    DepthPicture,
+    depth_in,
+    distance_in_scan,
+)
+
+WALL_M = 5.0
+# x_min, y_min, x_max, y_max of a barrel, and of a crate that stands before it and hides most of it.
+BARREL, CRATE = (300, 200, 400, 300), (340, 220, 460, 400)
+
+
+def picture(*things: tuple[tuple[int, int, int, int], float]) -> DepthPicture:
+    """Return a depth picture of a wall with things before it, the last the nearest."""
+    items = np.full((480, 640), WALL_M)
+    for (left, top, right, foot), away in things:
+        items[top:foot, left:right] = away
+    return DepthPicture(items, 1.0)
+
+
+def distances(depth: DepthPicture, *boxes: tuple[int, int, int, int]) -> Distances:
+    return Distances(
+        np.array(boxes, float), 500.0, lambda box, before: depth_in(depth, box, before)
+    )
+
+
+def test_a_thing_is_not_taken_for_the_one_that_hides_it() -> None:
+    depth = picture((BARREL, 3.0), (CRATE, 1.5))
+    assert depth_in(depth, np.array(BARREL, float)) == 1.5
+    for boxes in ((BARREL, CRATE), (CRATE, BARREL)):
+        found = distances(depth, *boxes)
+        assert [found.of(boxes.index(each)) for each in (BARREL, CRATE)] == [3.0, 1.5]
+
+
+def test_things_side_by_side_are_both_where_they_are() -> None:
+    left, right = (200, 200, 300, 300), (290, 200, 390, 302)
+    found = distances(picture((left, 2.0), (right, 2.1)), left, right)
+    assert (found.of(0), found.of(1)) == (2.0, 2.1)
+
+
+@pytest.mark.parametrize('before_m', [0.4, 0.02])
+def test_a_cup_on_a_table_is_not_hidden_by_the_table(before_m: float) -> None:
+    table, cup = (200, 250, 500, 450), (330, 240, 360, 300)
+    found = distances(picture((table, 2.0), (cup, 2.0 - before_m)), table, cup)
+    assert found.of(1) == pytest.approx(2.0 - before_m)
+
+
+def test_two_labels_of_one_thing_do_not_hide_it() -> None:
+    one, other = (300, 200, 400, 300), (298, 202, 402, 304)
+    found = distances(picture((one, 2.0)), one, other)
+    assert (found.of(0), found.of(1)) == (2.0, 2.0)
+
+
+def test_what_is_hidden_altogether_has_no_place() -> None:
+    behind, before = (300, 200, 400, 300), (290, 230, 410, 400)
+    depth = picture((before, 1.5))
+    depth.items[200:230] = 0.0
+    found = distances(depth, behind, before)
+    with pytest.raises(PerceptionError, match='a nearer thing hides this one'):
+        found.of(0)
+
+
+def test_a_scan_that_met_the_nearer_thing_says_nothing_of_the_other() -> None:
+    pixels = np.stack([np.arange(300.0, 460.0, 4.0), np.full(40, 280.0)], axis=1)
+    level = np.where(pixels[:, 0] >= 340, 1.5, 3.0)
+    found = Distances(
+        np.array([BARREL, CRATE], float),
+        500.0,
+        lambda box, before: distance_in_scan(pixels, level, box, before),
+    )
+    assert (found.of(0), found.of(1)) == (3.0, 1.5)
+
+
+def test_edges_that_a_nearer_thing_hides_are_uncertain() -> None:
+    boxes = np.array([BARREL, CRATE], float)
+    assert Overlaps(boxes).hidden.tolist() == [[False, False, True, True], [False] * 4]
+    depth = picture((BARREL, 3.0), (CRATE, 1.5))
+    view = camera_at(0.35, 0.0)
+    (behind, _), (alone,) = (from_depth(view, some, depth, Noise()) for some in (boxes, boxes[:1]))
+    depth.items[220:400, 340:460] = 3.0
+    (free,) = from_depth(view, boxes[:1], depth, Noise())
+    assert not isinstance(alone, PerceptionError)
+    assert np.trace(behind.covariance) > 1.5 * np.trace(free.covariance)
+
+
+def test_the_ground_and_the_height_need_what_is_hidden() -> None:
+    boxes, view = np.array([BARREL, CRATE], float), camera_at(0.35, 0.0)
+    by_size = from_size(view, boxes, [0.5, 0.5], Noise())
+    for answers in (from_ground(view, boxes, 0.0, Noise()), by_size):
+        behind, before = answers
+        assert isinstance(behind, PerceptionError) and behind.counter == 'cut_off'
+        assert not isinstance(before, PerceptionError)

@@ -1,0 +1,344 @@
+"""From detections in the frame of a sensor to tracks in the map: frames, waiting, bad input."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+import math
+
+import numpy as np
+import pytest
+
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.features.objects.perception.own_pose import OwnPose, spread
+from swarm_consensus.features.objects.perception.tracking import (
+    DETECTIONS_MAX,
+    WAITING_MAX,
+    FrameTracks,
+    Look,
+    Tracking,
+    TrackingSettings,
+)
+
+S = 1_000_000_000
+PERIOD_NS = S // 10
+STILL = (0.0, 0.0, 0.0, 1.0)
+OPTICAL = (-0.5, 0.5, -0.5, 0.5)
+LEFT = (0.0, 0.0, math.sqrt(0.5), math.sqrt(0.5))
+
+
+class Robot:
+    """A robot in a map, turned to the left at (2, 1), with a camera 0.5 m above the ground."""
+
+    def __init__(self, map_frame: str = 'map', **settings: object) -> None:
+        self.tracking = Tracking(TrackingSettings(**settings))  # type: ignore[arg-type]
+        self.now_ns = 100 * S
+        self.map_frame = map_frame
+        self.tracking.transforms.add('r/base_link', 'r/cam', 0, (0.0, 0.0, 0.5), OPTICAL, True)
+
+    def move(self) -> None:
+        """Let a tenth of a second pass, and tell where the robot is."""
+        self.now_ns += PERIOD_NS
+        add = self.tracking.transforms.add
+        add('r/odom', 'r/base_link', self.now_ns, (1.0, 0.0, 0.0), LEFT)
+        if self.map_frame:
+            add(self.map_frame, 'r/odom', self.now_ns, (1.0, 1.0, 0.0), STILL)
+
+    def look(self, *places: tuple[float, float, float], **changes: object) -> Look:
+        count = len(places)
+        look = Look(
+            'r/cam',
+            self.now_ns,
+            np.array(places, float).reshape(-1, 3),
+            np.tile(np.diag([0.01, 0.02, 0.03]) ** 2, (count, 1, 1)),
+            [{'cup': 0.9}] * count,
+            np.full((count, 3), 0.1),
+            np.tile(np.eye(3), (count, 1, 1)),
+        )
+        return replace(look, **changes)  # type: ignore[arg-type]
+
+    def see(self, *places: tuple[float, float, float], times: int = 1, **changes: object) -> object:
+        found = None
+        for _ in range(times):
+            self.move()
+            self.tracking.add(self.look(*places, **changes), self.now_ns)
+            found = self.tracking.step(self.now_ns) or found
+        return found
+
+
+AHEAD = (0.0, 0.5, 2.0)  # on the ground, 2 m before the camera
+
+
+def tracks_of(found: object) -> FrameTracks:
+    assert isinstance(found, FrameTracks)
+    return found
+
+
+def test_what_is_ahead_of_the_camera_is_found_in_the_map() -> None:
+    found = tracks_of(Robot(pose_deviation=0.0, pose_turn=0.0).see(AHEAD, times=5))
+    assert (found.frame, found.stamp_ns) == ('map', 100 * S + 5 * PERIOD_NS)
+    assert found.tracks.labels == ('cup',)
+    assert np.allclose(found.tracks.states[0, :3], [2.0, 3.0, 0.0], atol=1e-6)
+    # What is least certain along the view of the camera is so along y of the map.
+    deviations = np.sqrt(np.diagonal(found.tracks.covariances[0])[:3])
+    assert deviations.argmax() == 1 and deviations.argmin() == 0
+
+
+def test_a_box_is_as_large_in_the_map_however_it_is_turned() -> None:
+    turned = np.array([[[0.6, -0.8, 0.0], [0.8, 0.6, 0.0], [0.0, 0.0, 1.0]]])
+    sizes = np.array([[0.3, 0.3, 0.9]])
+    # In the frame of the camera an upright box has its height along y.
+    upright = np.array([[0.0, -1.0, 0.0], [0.0, 0.0, -1.0], [1.0, 0.0, 0.0]]) @ turned
+    found = tracks_of(Robot().see(AHEAD, sizes=sizes, turns=upright))
+    assert np.allclose(found.tracks.sizes, [[0.3, 0.3, 0.9]])
+
+
+def test_odometry_serves_while_there_is_no_map_and_then_all_begins_anew() -> None:
+    robot = Robot(map_frame='')
+    before = tracks_of(robot.see(AHEAD, times=3))
+    assert before.frame == 'r/odom'
+    robot.map_frame = 'map'
+    after = tracks_of(robot.see(AHEAD, times=3))
+    assert after.frame == 'map' and len(after.tracks.numbers) == 1
+    assert after.tracks.numbers[0] != before.tracks.numbers[0]
+    assert np.allclose(after.tracks.states[0, :3], [2.0, 3.0, 0.0], atol=1e-6)
+
+
+def test_a_named_frame_is_waited_for_and_no_other_taken() -> None:
+    robot = Robot(map_frame='', frame='/world')
+    assert robot.see(AHEAD, times=8) is None
+    assert robot.tracking.problems.counts['no_transform'] == 3
+    assert 'nothing was heard of world' in robot.tracking.problems.reasons['no_transform']
+
+
+def test_a_thing_that_is_reported_under_two_labels_is_one() -> None:
+    beside = (0.01, 0.5, 2.01)
+    scores = [{'cup': 0.4}, {'jug': 0.6}, {'cup': 0.9}]
+    found = tracks_of(Robot().see(AHEAD, beside, (0.1, 0.5, 2.0), times=5, scores=scores))
+    assert len(found.tracks.numbers) == 2
+    first, second = found.tracks.states[:, 0]
+    assert {round(first, 2), round(second, 2)} == {2.01, 2.1}
+    shares = dict(zip(found.tracks.labels, np.exp(found.tracks.log_beliefs[0]), strict=True))
+    assert shares['jug'] > shares['cup'] > 0.1
+
+
+def test_two_things_with_one_label_stay_two_however_close_they_are() -> None:
+    found = tracks_of(Robot().see(AHEAD, (0.02, 0.5, 2.0), times=3))
+    assert len(found.tracks.numbers) == 2
+
+
+# -- transforms that come late --------------------------------------------------------------------
+
+
+def test_detections_wait_for_a_transform_that_is_on_its_way() -> None:
+    robot = Robot()
+    robot.see(AHEAD)
+    robot.now_ns += PERIOD_NS
+    robot.tracking.add(robot.look(AHEAD), robot.now_ns)
+    assert robot.tracking.step(robot.now_ns) is None
+    # The first that is missing on the way up.
+    assert robot.tracking.awaited == {'r/base_link'}
+    late = robot.now_ns
+    robot.move()
+    found = tracks_of(robot.tracking.step(robot.now_ns))
+    assert found.stamp_ns == late and not robot.tracking.awaited
+    assert not robot.tracking.problems.counts
+
+
+def test_they_do_not_wait_for_ever_nor_without_bound() -> None:
+    robot = Robot(wait_s=0.5)
+    robot.see(AHEAD)
+    ahead = robot.look(AHEAD, AHEAD, stamp_ns=robot.now_ns + 1)
+    for _ in range(WAITING_MAX + 3):
+        robot.tracking.add(ahead, robot.now_ns)
+    assert robot.tracking.problems.counts == {'no_transform': 6}
+    assert robot.tracking.step(robot.now_ns + S // 2 - 1) is None and robot.tracking.awaited
+    assert robot.tracking.step(robot.now_ns + S // 2) is None and not robot.tracking.awaited
+    assert robot.tracking.problems.counts == {'no_transform': 6 + 2 * WAITING_MAX}
+    assert 'r/odom' in robot.tracking.problems.reasons['no_transform']
+
+
+def test_what_is_older_than_all_transforms_does_not_wait() -> None:
+    robot = Robot()
+    robot.see(AHEAD, times=3)
+    robot.tracking.add(robot.look(AHEAD, stamp_ns=99 * S), robot.now_ns)
+    assert robot.tracking.step(robot.now_ns) is None and not robot.tracking.awaited
+    assert 'the oldest' in robot.tracking.problems.reasons['no_transform']
+
+
+def test_it_goes_on_when_a_simulation_begins_anew() -> None:
+    robot = Robot()
+    robot.see(AHEAD, times=30)
+    robot.now_ns = 5 * S
+    found = tracks_of(robot.see(AHEAD, times=30))
+    assert found.stamp_ns == robot.now_ns and len(found.tracks.numbers) == 1
+
+
+# -- how sure the robot is of itself --------------------------------------------------------------
+
+
+def test_an_uncertain_heading_moves_what_is_far_sideways() -> None:
+    pose = np.zeros((6, 6))
+    pose[5, 5] = 0.1**2
+    found = spread(np.array([[11.0, 5.0, 0.0]]), np.array([1.0, 5.0, 0.0]), pose)
+    assert np.allclose(found, np.diag([0, 1.0, 0]))
+
+
+def test_the_pose_of_the_robot_makes_places_less_certain() -> None:
+    def deviations(covariance: np.ndarray | None, frame: str = 'map') -> np.ndarray:
+        robot = Robot(pose_deviation=0.0, pose_turn=0.0)
+        if covariance is not None:
+            robot.tracking.pose.give(frame, covariance)
+        found = tracks_of(robot.see(AHEAD))
+        return np.sqrt(np.diagonal(found.tracks.covariances[0])[:3])
+
+    plain = deviations(None)
+    # The camera looks along y of the map: a turn of the robot moves things along x.
+    turned = deviations(np.diag([0.0, 0.0, 0.0, 0.0, 0.0, 0.1**2]))
+    assert turned[0] == pytest.approx(math.hypot(plain[0], 0.2)) and turned[1] == plain[1]
+    # Of a pose in another frame nothing follows here.
+    assert np.array_equal(deviations(np.eye(6) * 0.01, 'r/odom'), plain)
+
+
+def test_of_places_in_the_map_itself_it_is_not_known_where_they_were_seen_from() -> None:
+    robot = Robot(pose_deviation=0.1, pose_turn=0.5)
+    found = tracks_of(robot.see((50.0, 0.0, 0.0), frame='map'))
+    assert np.allclose(found.tracks.states[0, :3], [50.0, 0.0, 0.0])
+    assert np.sqrt(found.tracks.covariances[0, 1, 1]) == pytest.approx(math.hypot(0.1, 0.02))
+
+
+def test_axes_that_nobody_measures_and_covariances_that_nobody_knows_do_no_harm() -> None:
+    pose = OwnPose(0.05, 0.02)
+    pose.give('/map', np.diag([0.04, 0.04, 1e6, 1e6, 1e6, 0.01]))
+    assert np.allclose(np.diagonal(pose.covariance('map')), [0.04, 0.04, 0, 0, 0, 0.01])
+    pose.give('map', np.zeros((6, 6)))
+    assert not pose.is_given('map')
+    assert np.allclose(np.diagonal(pose.covariance('map')), [0.0025, 0.0025, 0, 0, 0, 0.0004])
+
+
+@pytest.mark.parametrize('bad', [np.diag([1.0, -1, 0, 0, 0, 0]), np.full((6, 6), math.nan)])
+def test_a_covariance_of_the_pose_that_is_none_is_refused(bad: np.ndarray) -> None:
+    pose = OwnPose(0.05, 0.02)
+    with pytest.raises(PerceptionError, match='the covariance of the pose is none'):
+        pose.give('map', bad)
+    assert not pose.is_given('map')
+
+
+@pytest.mark.parametrize(
+    ('given', 'used'),
+    [
+        ([0.04, 0.04, 0, 0, 0, 0], [0.04, 0.04, 0, 0, 0, 0.0004]),
+        ([0.04, 0.04, 0, 0, 0, 1e6], [0.04, 0.04, 0, 0, 0, 0.0004]),
+        ([0, 0, 0, 0, 0, 0.01], [0.0025, 0.0025, 0, 0, 0, 0.01]),
+        ([2e3, 2e3, 0, 0, 0, 3.0], [2e3, 2e3, 0, 0, 0, 3.0]),
+        ([1e6] * 6, [0.0025, 0.0025, 0, 0, 0, 0.0004]),
+    ],
+)
+def test_an_unknown_axis_of_the_pose_is_not_exact(given: list[float], used: list[float]) -> None:
+    pose = OwnPose(0.05, 0.02)
+    pose.give('map', np.diag(given))
+    assert np.allclose(pose.covariance('map'), np.diag(used))
+
+
+def test_a_position_left_at_zero_is_no_object_at_the_sensor() -> None:
+    robot = Robot()
+    assert len(tracks_of(robot.see((0.0, 0.0, 0.0), AHEAD)).tracks.states) == 1
+    assert robot.tracking.problems.counts == {'bad_position': 1}
+
+
+def test_a_place_without_covariance_is_not_exact_near_the_origin_of_the_map() -> None:
+    robot = Robot(pose_deviation=0.0)
+    found = tracks_of(robot.see((0.1, 0.0, 0.0), frame='map', covariances=np.zeros((1, 3, 3))))
+    assert np.sqrt(found.tracks.covariances[0, 0, 0]) == pytest.approx(0.25)
+
+
+def test_a_robot_that_is_lost_puts_nothing_into_its_map() -> None:
+    robot = Robot()
+    robot.tracking.pose.give('map', np.diag([100.0, 100.0, 0.0, 0.0, 0.0, 3.0]))
+    assert robot.see(AHEAD) is None
+    assert 'only to 10 m' in robot.tracking.problems.reasons['lost']
+
+
+# -- what is in view ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(('frame', 'left'), [('r/cam', 0), ('r/base_link', 0), ('', 1)])
+def test_what_is_gone_is_given_up_where_the_camera_is_known(frame: str, left: int) -> None:
+    """Also where the places are in the frame of the robot."""
+    robot = Robot()
+    if frame:
+        robot.tracking.know_camera('/r/cam', 1.0, 1.0)
+    robot.see(AHEAD, times=10)
+    found = tracks_of(robot.see(times=60, frame=frame or 'r/cam'))
+    assert len(found.tracks.numbers) == left
+
+
+@pytest.mark.parametrize(('height', 'left'), [(0.2, 0), (1.5, 1)])
+def test_a_thing_whose_foot_the_picture_cuts_off_is_not_given_up(height: float, left: int) -> None:
+    robot = Robot()
+    robot.tracking.know_camera('r/cam', 1.0, 1.0)
+    # The camera sees 0.48 m up and down there; height is along its y.
+    near = (0.0, 0.1, 1.0)
+    robot.see(near, times=10, sizes=np.array([[0.2, height, 0.2]]))
+    assert len(tracks_of(robot.see(times=60)).tracks.numbers) == left
+
+
+def test_a_thing_is_not_given_up_because_its_detection_was_no_use() -> None:
+    robot = Robot()
+    robot.tracking.know_camera('r/cam', 1.0, 1.0)
+    robot.see(AHEAD, times=10)
+    beside = (0.5, 0.5, 2.0)
+    covariances = np.stack([np.diag([-1.0, 1.0, 1.0]), np.eye(3) * 1e-4])
+    found = tracks_of(robot.see(AHEAD, beside, times=60, covariances=covariances))
+    assert robot.tracking.problems.counts == {'bad_covariance': 60}
+    assert len(found.tracks.numbers) == 2
+
+
+# -- bad input ------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(
+    ('changes', 'counter', 'text'),
+    [
+        ({'frame': ''}, 'no_frame', 'without a frame_id'),
+        ({'stamp_ns': 0}, 'no_stamp', 'without a stamp'),
+        ({'frame': 'elsewhere'}, 'no_transform', 'nothing was heard of elsewhere'),
+        ({'positions': np.array([[math.nan, 0, 1]])}, 'bad_position', 'nan'),
+        ({'covariances': np.diag([1.0, 1.0, math.inf])[None]}, 'bad_covariance', 'no covariance'),
+        ({'scores': [{'cup': -0.5, 'jug': 1.0}]}, 'bad_score', '-0.5'),
+        ({'scores': [{'cup': math.nan}]}, 'bad_score', 'nan'),
+        ({'scores': [{'c' * 257: 1.0}]}, 'bad_label', '257 characters'),
+    ],
+)
+def test_what_cannot_be_used_is_counted_and_the_rest_goes_on(
+    changes: dict[str, object], counter: str, text: str
+) -> None:
+    robot = Robot(wait_s=0.0)
+    robot.see(AHEAD, times=3)
+    assert robot.see(AHEAD, **changes) is None
+    assert robot.tracking.problems.counts == {counter: 1}
+    assert text in robot.tracking.problems.reasons[counter]
+    assert robot.tracking.taken == 3
+    found = tracks_of(robot.see(AHEAD))
+    assert len(found.tracks.numbers) == 1 and np.isfinite(found.tracks.states).all()
+
+
+@pytest.mark.parametrize('size', [1e9, 1e200])
+def test_a_size_that_no_thing_has_counts_as_not_known(size: float) -> None:
+    found = tracks_of(Robot().see(AHEAD, times=3, sizes=np.full((1, 3), size)))
+    assert (found.tracks.sizes == 0.0).all()
+
+
+def test_places_without_a_covariance_are_as_uncertain_as_they_are_far() -> None:
+    robot = Robot(deviation=0.1, pose_deviation=0.0, pose_turn=0.0)
+    found = tracks_of(robot.see((0.0, 0.0, 4.0), covariances=np.zeros((1, 3, 3))))
+    assert np.sqrt(np.diagonal(found.tracks.covariances[0])[:3]) == pytest.approx([0.4] * 3)
+
+
+def test_of_a_flood_the_best_are_taken() -> None:
+    robot = Robot()
+    places = [(x * 0.1, 0.0, 5.0) for x in range(DETECTIONS_MAX + 7)]
+    scores = [{'cup': 0.1 if place < 7 else 0.9} for place in range(len(places))]
+    found = tracks_of(robot.see(*places, scores=scores))
+    assert robot.tracking.problems.counts == {'too_many': 7}
+    assert len(found.tracks.numbers) == DETECTIONS_MAX
+    assert found.tracks.states[:, 0].min() == pytest.approx(2.0 + 0.7)

@@ -1,0 +1,75 @@
+"""Pages of the shared map reach all robots that know them, and of each the newest counts."""
+
+from __future__ import annotations
+
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.features.objects.map.pages import MapPage
+from swarm_consensus.features.objects.messages import (
+    ObjectPageNotification,
+    ObjectPagesUpdate,
+    WidePagesNotification,
+)
+from swarm_consensus.features.objects.node.pages import encode_page
+from swarm_consensus.simulation.network import Faults
+
+
+def pages(swarm: Swarm, robot: str) -> dict[tuple[str, int], bytes]:
+    """Return what a robot was told last, by robot and number."""
+    return {
+        (told.robot, told.number): told.page
+        for _, at, told in swarm.told
+        if at == robot and isinstance(told, ObjectPageNotification)
+    }
+
+
+def test_the_newest_pages_reach_all_robots_through_loss_and_through_others() -> None:
+    swarm = Swarm(3, faults=Faults(loss=0.3), objects=True)
+    swarm.elect()
+    swarm.run(12.0)
+    swarm.world.network.cut_one_way('r1', 'r3')
+    swarm.world.network.cut_one_way('r3', 'r1')
+    for count in range(20):
+        swarm.world.put('r1', ObjectPagesUpdate(((0, b'%d' % count), (1, b'still'))))
+        swarm.run(0.1)
+    swarm.run(5.0)
+    for robot in ('r2', 'r3'):
+        assert pages(swarm, robot) == {('r1', 0): b'19', ('r1', 1): b'still'}
+    assert not pages(swarm, 'r1')
+
+
+def test_pages_wait_until_all_members_know_what_they_are() -> None:
+    swarm = Swarm(3, objects=True, own={'r3': {'format_max': 2}})
+    swarm.elect()
+    swarm.world.put('r1', ObjectPagesUpdate(((0, b'early'),)))
+    swarm.run(12.0)
+    assert not pages(swarm, 'r2')
+
+
+def test_wide_pages_wait_for_their_format_and_the_robot_reports_it() -> None:
+    def waiting() -> list[bool]:
+        return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
+
+    wide, narrow = encode_page(MapPage(0, pose=(0, 2**31, 0, 0))), encode_page(MapPage(0))
+    swarm = Swarm(3, objects=True, own={'r3': {'format_max': 14}})
+    swarm.elect()
+    swarm.run(8.0)
+    swarm.world.put('r1', ObjectPagesUpdate(((0, wide), (1, narrow))))
+    swarm.run(3.0)
+    assert (pages(swarm, 'r2'), waiting()) == ({('r1', 1): narrow}, [True])
+    swarm.reconfigure('r3', format_max=0)
+    swarm.world.crash('r3')
+    swarm.run(0.5)
+    swarm.world.start('r3')
+    swarm.run(8.0)
+    assert (pages(swarm, 'r3')['r1', 0], waiting()) == (wide, [True, False])
+
+
+def test_what_is_no_page_is_counted_and_left_out() -> None:
+    swarm = Swarm(3, objects=True)
+    swarm.elect()
+    swarm.run(8.0)
+    swarm.world.put('r1', ObjectPagesUpdate(((99, b'x'), (2, b'x' * 10_000), (3, b'good'))))
+    swarm.run(3.0)
+    assert pages(swarm, 'r2') == {('r1', 3): b'good'}
+    assert swarm.status('r2').status.evidence_dropped['NO_PAGE'] > 0
