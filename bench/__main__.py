@@ -33,7 +33,7 @@ MODULES = {
     'raft_disk': 'bench.raft_disk',
     'client': 'bench.client',
     'raft_memory': 'bench.raft_memory',
-    'event_log': 'bench.event_log',
+    'event_log': 'bench.features.event_log.event_log',
     'recall': 'bench.features.recall.recall',
     'recall_search': 'bench.features.recall.recall_search',
     'failover': 'bench.failover',

@@ -98,7 +98,7 @@ def _refuse_sensor_data(path: Path) -> None:
 
 
 def _explain(folders: Sequence[Path], mission: str) -> int:
-    from swarm_consensus.cli._mission_replay import Streams, explain
+    from swarm_consensus.features.event_log.cli.mission_replay import Streams, explain
 
     problems: list[str] = []
     try:

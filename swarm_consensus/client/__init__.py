@@ -24,10 +24,15 @@ from swarm_consensus.client.errors import (
     RobotNotFoundError,
     SwarmClientError,
 )
-from swarm_consensus.client.event_log_values import AppendedRecords, LogPage, LogRecord, StreamList
 from swarm_consensus.client.swarm_client import SwarmClient
 from swarm_consensus.client.values import Decision, Leadership, Members, Progress, Reading
 from swarm_consensus.decision.types import ANY_REVISION, Level, Status
+from swarm_consensus.features.event_log.client.values import (
+    AppendedRecords,
+    LogPage,
+    LogRecord,
+    StreamList,
+)
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
     KeyEvent,

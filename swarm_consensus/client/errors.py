@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from swarm_consensus.decision.types import Status
-    from swarm_consensus.protocols.event_log.records import Missing
+    from swarm_consensus.features.event_log.protocol.records import Missing
 
 
 class SwarmClientError(Exception):

@@ -11,9 +11,9 @@ from typing import Any, Generic, TypeVar, overload
 
 from swarm_consensus.client.asyncio_bridge import Bridge
 from swarm_consensus.client.connection import RobotConnection
-from swarm_consensus.client.event_log import AsyncioEventLog, EventLog
 from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.twins import Twin
+from swarm_consensus.features.event_log.client.methods import AsyncioEventLog, EventLog
 from swarm_consensus.features.objects.client import AsyncioObjects, Objects
 from swarm_consensus.features.recall.client import AsyncioMemories, Memories
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState, SharedState

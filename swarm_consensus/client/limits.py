@@ -13,14 +13,17 @@ from typing import Any
 from swarm_consensus import srv
 from swarm_consensus.composition.size_limits import APPEND, RECORD, VALUE, SizeLimit
 from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.features.event_log.node.convert import append_bytes
+from swarm_consensus.features.event_log.protocol.records import (
+    KEY_BYTES_MAX,
+    PRODUCER_CHARACTERS_MAX,
+)
 from swarm_consensus.features.keyvalue.protocol.operations import KEY_CHARACTERS_MAX
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.recall.protocol import messages as recall
 from swarm_consensus.features.shared_state.protocol import kinds
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
-from swarm_consensus.nodes.stream_convert import append_bytes
-from swarm_consensus.protocols.event_log.records import KEY_BYTES_MAX, PRODUCER_CHARACTERS_MAX
 from swarm_consensus.protocols.raft.effects import Refusal
 from swarm_consensus.runtime.raft_driver import REFUSALS
 from swarm_consensus.runtime.raft_settings import COMMAND_OVERHEAD_BYTES

@@ -17,8 +17,8 @@ from typing import Any
 from swarm_consensus import client
 from swarm_consensus.client.administration import AdministrationMethods
 from swarm_consensus.client.decisions import DecisionMethods
-from swarm_consensus.client.event_log import EventLog
-from swarm_consensus.client.shared_log import SharedLog
+from swarm_consensus.features.event_log.client.methods import EventLog
+from swarm_consensus.features.event_log.client.shared_log import SharedLog
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods

@@ -18,9 +18,9 @@ from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.picture_topics import camera_info_topic
 from swarm_consensus.composition.renaming import qos_parameters, remappings, remappings_of_all
-from swarm_consensus.composition.stream_parameters import stream_parameter_name
 from swarm_consensus.composition.subject_parameters import serving, subject_parameter_name
 from swarm_consensus.composition.swarm import Inference, Robot, Swarm
+from swarm_consensus.features.event_log.settings import stream_parameter_name
 from swarm_consensus.features.recall.settings import memory_parameter_name
 
 PACKAGE = 'swarm_consensus'

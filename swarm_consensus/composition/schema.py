@@ -17,8 +17,8 @@ from swarm_consensus.composition.network_parameters import (
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.renaming import TOPIC_PARAMETERS
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
-from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS
 from swarm_consensus.composition.subject_parameters import LABELS_FILE, SUBJECT_PARAMETERS
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 
 
 class SizeLimit(NamedTuple):

@@ -21,6 +21,7 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from rclpy.subscription import Subscription
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.features.event_log.node.capture import Polled
 from swarm_consensus.nodes.consensus_parts import PARTS
 from swarm_consensus.nodes.consensus_settings import (
     folder_from,
@@ -39,7 +40,6 @@ from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.recording import record_folder_from, recorded, settings_of
 from swarm_consensus.nodes.runtime_requests import RuntimeRequests
 from swarm_consensus.nodes.simulation_link import SimulationLink
-from swarm_consensus.nodes.stream_capture import Polled
 from swarm_consensus.nodes.topic_taps import TopicTaps
 from swarm_consensus.runtime.config import SECOND, RuntimeConfig
 from swarm_consensus.runtime.driver import Driver, Steppable

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarm_consensus.features.event_log.node.services import StreamServices
 from swarm_consensus.features.keyvalue.node.services import KeyValueServices
 from swarm_consensus.features.missions.node.services import MissionServices
 from swarm_consensus.features.models.node.services import model_services
@@ -15,7 +16,6 @@ from swarm_consensus.nodes.belief_topics import BeliefTopics
 from swarm_consensus.nodes.membership_services import MembershipServices
 from swarm_consensus.nodes.node_part import NodePart, PartContext
 from swarm_consensus.nodes.status_topics import StatusTopics
-from swarm_consensus.nodes.stream_services import StreamServices
 from swarm_consensus.nodes.subject_services import SubjectServices
 
 

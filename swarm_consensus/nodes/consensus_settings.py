@@ -11,7 +11,6 @@ from typing import Any
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.parameter import Parameter
-from swarm_consensus.composition.stream_parameters import STREAM_PARAMETERS, stream_parameter_name
 from swarm_consensus.composition.subject_parameters import (
     SUBJECT_PARAMETERS,
     subject_parameter_name,
@@ -23,6 +22,7 @@ from swarm_consensus.decision.policy import Policy, quorum_of
 from swarm_consensus.decision.rule_names import is_entry_point, rule_problem
 from swarm_consensus.decision.tolerance import Tolerance, tolerance
 from swarm_consensus.decision.types import Gossip, Level
+from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS, stream_parameter_name
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES
 from swarm_consensus.features.models.protocol.errors import ParametersError

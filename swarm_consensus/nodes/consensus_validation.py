@@ -10,9 +10,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from swarm_consensus.composition.problems import did_you_mean, listed
-from swarm_consensus.composition.stream_parameters import stream_settings
 from swarm_consensus.composition.topic_names import validate_topic
 from swarm_consensus.decision.policy import Policies
+from swarm_consensus.features.event_log.settings import stream_settings
 from swarm_consensus.features.recall.settings import memory_parameter_name
 from swarm_consensus.nodes.consensus_settings import models_from, robot_from, trials_from
 from swarm_consensus.nodes.recording import record_folder_from

@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.decision.types import Decision
+from swarm_consensus.features.event_log.trail_messages import (
+    EvidenceNotification,
+    StepsNotification,
+    Vote,
+)
 from swarm_consensus.features.missions.protocol.events import Recorded
 from swarm_consensus.features.missions.protocol.table import Missions
 from swarm_consensus.protocols.values import value
-from swarm_consensus.runtime.audit_events import EvidenceNotification, StepsNotification, Vote
 
 
 @value

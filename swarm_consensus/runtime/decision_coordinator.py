@@ -26,8 +26,8 @@ from swarm_consensus.decision.types import (
     Verdict,
     no_answer,
 )
+from swarm_consensus.features.event_log.trail_messages import Vote
 from swarm_consensus.protocols.values import replace
-from swarm_consensus.runtime.audit_events import Vote
 from swarm_consensus.runtime.audit_trail import AuditTrail
 from swarm_consensus.runtime.config import RuntimeConfig
 from swarm_consensus.runtime.request_ids import RequestIds

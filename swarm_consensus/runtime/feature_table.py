@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.event_log.runtime.feature import StreamFeature
+from swarm_consensus.features.event_log.runtime.trail import AuditFeature
 from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.features.missions.runtime.feature import MissionFeature
 from swarm_consensus.features.models.runtime.feature import ModelFeature
@@ -14,12 +16,10 @@ from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.runtime.feature import StopFeature
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 from swarm_consensus.features.tasks.runtime.objects import TaskObjectFeature
-from swarm_consensus.runtime.audit_feature import AuditFeature
 from swarm_consensus.runtime.events import FrameArrived, FramesOutOfReach, FrameUnreadable, Tuned
 from swarm_consensus.runtime.evidence_exchange import EvidenceExchange
 from swarm_consensus.runtime.features import Feature
 from swarm_consensus.runtime.leadership_transfers import LeadershipTransfers
-from swarm_consensus.runtime.stream_feature import StreamFeature
 from swarm_consensus.runtime.subject_requests import SubjectRequests
 from swarm_consensus.runtime.voter_changes import VoterChanges
 from swarm_consensus.runtime.wire import command_codec

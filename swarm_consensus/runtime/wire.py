@@ -30,6 +30,7 @@ from swarm_consensus.features.agreed.protocol import messages as agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import KEPT_TYPES
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
+from swarm_consensus.features.event_log.protocol import messages as event_log
 from swarm_consensus.features.missions.protocol.operations import (
     PAUSE_FORMAT,
     EndActivity,
@@ -54,7 +55,6 @@ from swarm_consensus.features.tasks.protocol.allocation.messages import (
 )
 from swarm_consensus.features.tasks.protocol.data import TASK_DATA_FORMAT
 from swarm_consensus.features.tasks.protocol.objects import TASK_OBJECTS_FORMAT
-from swarm_consensus.protocols.event_log import messages as event_log
 from swarm_consensus.protocols.fusion import messages as fusion
 from swarm_consensus.protocols.gossip.swim import messages as swim
 from swarm_consensus.protocols.raft.messages import BULK_TYPES as RAFT_BULK_TYPES

@@ -9,23 +9,23 @@ from collections.abc import Callable
 from random import Random
 from statistics import median
 
-from swarm_consensus.event_log.book import Key
-from swarm_consensus.event_log.transfers import OutgoingBatch
-from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
-from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.protocols.event_log.holders import holders
-from swarm_consensus.protocols.event_log.records import (
+from swarm_consensus.features.event_log.protocol.holders import holders
+from swarm_consensus.features.event_log.protocol.records import (
     Channel,
     NewRecord,
     RecordAppend,
     StreamSettings,
 )
+from swarm_consensus.features.event_log.runtime.feature import copy_sizes
+from swarm_consensus.features.event_log.store.book import Key
+from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.membership_events import TransferRequest
-from swarm_consensus.runtime.stream_feature import copy_sizes
 from swarm_consensus.simulation.event_log.robots import EPOCH_NS, RobotLogs
 from swarm_consensus.simulation.facts import InvariantBroken
 from swarm_consensus.simulation.probe import Probe

@@ -1,8 +1,8 @@
 """
 The event logs of simulated robots, with their files in memory.
 
-They replace the thread of `event_log/worker.py`: each log responds immediately, and its messages
-are sent after a short disk delay.
+They replace the thread of `features/event_log/store/worker.py`: each log responds immediately, and
+its messages are sent after a short disk delay.
 """
 
 from __future__ import annotations
@@ -10,18 +10,26 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from random import Random
 
-from swarm_consensus.event_log.book import Key, StreamBook
-from swarm_consensus.event_log.copies import Copies
-from swarm_consensus.event_log.errors import StreamError
-from swarm_consensus.event_log.files import Files
-from swarm_consensus.event_log.transfers import OutgoingBatch
-from swarm_consensus.protocols.event_log.messages import Letter
-from swarm_consensus.protocols.event_log.records import Appended, RecordAppend, StreamSettings
+from swarm_consensus.features.event_log.messages import (
+    StreamLetters,
+    StreamMessageReceived,
+    SwarmSeen,
+)
+from swarm_consensus.features.event_log.protocol.messages import Letter
+from swarm_consensus.features.event_log.protocol.records import (
+    Appended,
+    RecordAppend,
+    StreamSettings,
+)
+from swarm_consensus.features.event_log.store.book import Key, StreamBook
+from swarm_consensus.features.event_log.store.copies import Copies
+from swarm_consensus.features.event_log.store.errors import StreamError
+from swarm_consensus.features.event_log.store.files import Files
+from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.protocols.raft.entry import Restored
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.runtime.stream_events import StreamLetters, StreamMessageReceived, SwarmSeen
 from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.world import World

@@ -10,10 +10,8 @@ from collections.abc import Callable
 from functools import partial
 from random import Random
 
-from swarm_consensus.event_log.book import Key
-from swarm_consensus.event_log.stream import Stream
-from swarm_consensus.protocols.event_log.holders import holders
-from swarm_consensus.protocols.event_log.records import (
+from swarm_consensus.features.event_log.protocol.holders import holders
+from swarm_consensus.features.event_log.protocol.records import (
     Appended,
     Channel,
     NewRecord,
@@ -21,6 +19,8 @@ from swarm_consensus.protocols.event_log.records import (
     RecordAppend,
     StreamSettings,
 )
+from swarm_consensus.features.event_log.store.book import Key
+from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.runtime.membership_events import VoterChangeRequest

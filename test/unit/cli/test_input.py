@@ -9,8 +9,8 @@ import sys
 
 import pytest
 
-from swarm_consensus.cli._kafka import kafka_target
 from swarm_consensus.cli.main import main
+from swarm_consensus.features.event_log.cli.kafka import kafka_target
 from swarm_consensus.features.keyvalue import cli as kv
 from swarm_consensus.live.access import AccessError, token_from
 

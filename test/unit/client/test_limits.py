@@ -11,9 +11,9 @@ from rclpy.node import Node
 from rclpy.task import Future
 
 from swarm_consensus.client import Status, SwarmClient
+from swarm_consensus.features.event_log.node.convert import append_from_request
 from swarm_consensus.nodes.executor import make_context
 from swarm_consensus.nodes.participant import destroy_last_node
-from swarm_consensus.nodes.stream_convert import append_from_request
 from swarm_consensus.srv import AppendRecords
 
 MIB = 1 << 20

@@ -11,7 +11,7 @@ from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcom
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
-from swarm_consensus.runtime.audit_events import Vote
+from swarm_consensus.features.event_log.trail_messages import Vote
 
 
 class BallotJudge:

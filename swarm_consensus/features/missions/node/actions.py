@@ -21,7 +21,7 @@ from action_msgs.msg import GoalStatus
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 
-from swarm_consensus.event_log.files import Folder
+from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.node.action_types import action_of

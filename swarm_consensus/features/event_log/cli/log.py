@@ -1,0 +1,272 @@
+"""Read and write the event log of a robot."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import base64
+from collections.abc import Awaitable, Callable
+from contextlib import closing
+from datetime import datetime
+from importlib.util import find_spec
+from pathlib import Path
+import sys
+import time
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.cli._arguments import file_name
+from swarm_consensus.cli._asking import ask, robot_actions
+from swarm_consensus.cli._printing import escaped, print_json
+from swarm_consensus.composition.quantities import read_time
+from swarm_consensus.features.event_log.cli.kafka import kafka_target
+from swarm_consensus.features.keyvalue.cli import shown
+from swarm_consensus.protocols.json_text import json_text
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import AsyncioSwarmClient, LogRecord
+    from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
+    from swarm_consensus.features.event_log.client.reader import LogReader
+    from swarm_consensus.features.event_log.client.shared_log import SharedLog
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    action = robot_actions(parser, timeout=5.0)
+    action('list', 'Print the streams: records, size and name.')
+    tail = action('tail', 'Print new records as they come, until Ctrl-C.')
+    read = action('read', 'Print the records that are there.')
+    export = action('export', 'Write records into an MCAP file, or hand them on to Kafka.')
+    export.set_defaults(timeout=30.0)
+    play = action('play', 'Publish the ROS messages of a stream on a topic.')
+    append = action('append', 'Write a text as a record.')
+    for below in (tail, read, export, play, append):
+        below.add_argument('stream')
+        below.add_argument(
+            '--shared', metavar='ROBOTS', help='the one stream that these robots share, as a,b,c'
+        )
+    append.add_argument('text')
+    append.add_argument('--key', default='', help='what the record is about')
+    for below in (read, export, play):
+        below.add_argument('--offset', type=int, help='begin with this record; default: the oldest')
+        below.add_argument(
+            '--since', metavar='TIME', help='begin here: 10min (ago), 07:00 or 2026-05-01T12:00'
+        )
+    tail.add_argument('--last', type=int, default=0, metavar='N', help='begin with the last N')
+    for below in (tail, read):
+        below.add_argument('--count', type=int, default=0, help='end after so many records')
+        below.add_argument('--json', action='store_true', help='print each record as JSON')
+    export.add_argument('target', type=file_name, help='a new file, or kafka://HOST:PORT/TOPIC')
+    export.add_argument('--follow', action='store_true', help='Kafka: go on with new records')
+    export.add_argument('--json', action='store_true', help='Kafka: send each record as JSON')
+    for below in (tail, read, export):
+        below.add_argument(
+            '--base64', action='store_true', help='with --json: write bytes and uint8[] as base64'
+        )
+    export.add_argument(
+        '--skip-refused',
+        action='store_true',
+        help='Kafka: skip records that the broker refuses permanently, such as too large ones',
+    )
+    export.add_argument(
+        '--kafka-config', type=Path, metavar='FILE', help='settings of librdkafka, as name=value'
+    )
+    play.add_argument('--topic', default='', help='default: the one from which they were captured')
+    play.add_argument(
+        '--speed', type=float, default=1.0, help='times the pace of the original; 0: at once'
+    )
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    if getattr(arguments, 'base64', False) and not arguments.json:
+        print('--base64 needs --json', file=sys.stderr)
+        return 1
+    question = _QUESTIONS[arguments.action]
+    try:
+        return ask(arguments, lambda client: question(arguments, client))
+    except KeyboardInterrupt:
+        return 0
+
+
+def line(record: LogRecord) -> str:
+    """Format a record as one line."""
+    at = datetime.fromtimestamp(record.time_ns * 1e-9).isoformat(' ', 'milliseconds')
+    key = f'  [{record.key}]' if record.key else ''
+    return f'{record.offset:>8}  {at}{key}  {_text(record)}'
+
+
+def _text(record: LogRecord) -> str:
+    if record.encoding != 'cdr':
+        return shown(record.data)
+    try:
+        return json_text(record.value)
+    except ValueError:
+        return f'<{record.type}, {len(record.data)} bytes>'
+
+
+def as_json(record: LogRecord, bytes_as_base64: bool = False) -> str:
+    """Return a record as a line of JSON; see `json_text`."""
+    fields: dict[str, Any] = {'offset': record.offset, 'time': record.time_ns * 1e-9}
+    if record.key:
+        fields['key'] = record.key
+    try:
+        value = record.value
+    except ValueError:
+        value = record.data
+    fields['value'] = value
+    if isinstance(value, bytes) and not bytes_as_base64:
+        fields['value'] = value.decode(errors='replace')
+        if '\ufffd' in fields['value']:
+            # Bytes that are not UTF-8 would be lost otherwise.
+            fields['base64'] = base64.b64encode(value).decode()
+    return json_text(fields, bytes_as_base64=bytes_as_base64)
+
+
+def _since(arguments: argparse.Namespace) -> float | None:
+    if arguments.offset is not None:
+        if arguments.since:
+            raise ValueError('give one of --offset and --since')
+        if not 0 <= arguments.offset < 2**63:
+            raise ValueError(f'offset {arguments.offset} never was')
+    return read_time(arguments.since, time.time()) if arguments.since else None
+
+
+def _log(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> AsyncioEventLog | SharedLog:
+    """Return the event log that the arguments select: the robot's own or a shared one."""
+    if arguments.shared is None:
+        return client.log
+    return client.log.shared([robot.strip() for robot in arguments.shared.split(',')])
+
+
+def _records(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> LogReader:
+    """Return a reader that starts at the requested offset or time."""
+    since = _since(arguments)
+    log = _log(arguments, client)
+    return log(arguments.stream, offset=arguments.offset, since=since, follow=False)
+
+
+async def _print(arguments: argparse.Namespace, records: LogReader) -> int:
+    from swarm_consensus.client import RecordsGoneError
+
+    left = arguments.count
+    while True:
+        try:
+            record = await anext(records)
+        except StopAsyncIteration:
+            return 0
+        except RecordsGoneError as error:
+            print(error, file=sys.stderr)
+            continue
+        if arguments.json:
+            print_json(as_json(record, arguments.base64))
+        else:
+            print(escaped(line(record)), flush=True)
+        left -= 1
+        if left == 0:
+            return 0
+
+
+async def _read(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    return await _print(arguments, _records(arguments, client))
+
+
+async def _tail(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    log, offset = _log(arguments, client), None
+    if arguments.last > 0:
+        page = await log.read(arguments.stream, new=True, timeout=arguments.timeout)
+        offset = max(0, page.raise_for_status().end - arguments.last)
+    records = log(arguments.stream, offset=offset, new=offset is None)
+    return await _print(arguments, records)
+
+
+async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    answer = await client.log.list(timeout=arguments.timeout)
+    for each in answer.raise_for_status().streams:
+        topic = f'  from {each.topic}' if each.topic else ''
+        span = f'{each.start}..{each.end - 1}' if each.end > each.start else 'empty'
+        print(escaped(f'{span:>20}  {each.size:>12,} bytes  {each.name}{topic}'))
+    return 0
+
+
+async def _append(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    answer = await _log(arguments, client).append(
+        arguments.stream, arguments.text, key=arguments.key, timeout=arguments.timeout
+    )
+    if answer.done:
+        print(f'record {answer.offset}')
+        return 0
+    print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
+    return 1
+
+
+async def _export(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    from swarm_consensus.features.event_log.client.export import export
+
+    if '://' in arguments.target:
+        return await _export_to_kafka(arguments, client)
+    if arguments.follow or arguments.json or arguments.kafka_config or arguments.skip_refused:
+        raise ValueError(
+            '--follow, --json, --skip-refused and --kafka-config are for kafka://HOST:PORT/TOPIC'
+        )
+    try:
+        count = await export(
+            _log(arguments, client),
+            arguments.stream,
+            Path(arguments.target),
+            offset=arguments.offset,
+            since=_since(arguments),
+            warn=_warn,
+        )
+    except OSError as error:
+        print(f'{arguments.target}: {error.strerror}', file=sys.stderr)
+        return 1
+    print(f'{count} records in {arguments.target}')
+    return 0
+
+
+async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    if find_spec('confluent_kafka') is None:
+        raise ValueError('the export needs a client of Kafka: pip install confluent-kafka')
+    from swarm_consensus.features.event_log.client.epochs import SHARED
+    from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
+    from swarm_consensus.features.event_log.client.kafka_topic import KafkaTopic
+    from swarm_consensus.features.event_log.store.book import key_of
+
+    settings, name = kafka_target(arguments.target, arguments.kafka_config)
+    since, timeout_s = _since(arguments), arguments.timeout
+    # A copy has the same source name as the original stream.
+    key = key_of(arguments.stream, arguments.robot if arguments.shared is None else SHARED)
+    source = f'{key.writer}/{key.stream}'
+    topic = await asyncio.to_thread(KafkaTopic, settings, name, source, timeout_s)
+    export = KafkaExport(
+        *(_log(arguments, client), arguments.stream, topic),
+        follow=arguments.follow, timeout_s=timeout_s, warn=_warn,
+        skip_refused=arguments.skip_refused,
+    )  # fmt: skip
+    encode = (lambda record: as_json(record, arguments.base64).encode()) if arguments.json else None
+    with closing(topic):
+        count = await export.run(arguments.offset, since, encode)
+    print(f'{count} records to {arguments.target}')
+    return 0
+
+
+def _warn(text: str) -> None:
+    print(escaped(text), file=sys.stderr)
+
+
+async def _play(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+    from swarm_consensus.features.event_log.client.export import play
+
+    records = _records(arguments, client)
+    print(f'{await play(records, arguments.topic, arguments.speed)} messages')
+    return 0
+
+
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+    'list': _list,
+    'tail': _tail,
+    'read': _read,
+    'export': _export,
+    'play': _play,
+    'append': _append,
+}

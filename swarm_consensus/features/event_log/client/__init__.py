@@ -1,0 +1,1 @@
+"""Client methods and values of the event log."""

@@ -1,0 +1,1 @@
+"""ROS services and topics of the event log."""

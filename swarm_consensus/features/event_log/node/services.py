@@ -1,0 +1,264 @@
+"""
+The event log in consensus_node: services `append_records` and `read_records`, and the topics that
+are captured into streams or played from them.
+
+The streams run in their own thread, which starts on the first read or write.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from pathlib import Path
+import threading
+import time
+from typing import TYPE_CHECKING, Any, ClassVar, get_args
+
+from rclpy.clock import Clock, ClockType
+from rclpy.timer import Timer
+
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.event_log.messages import (
+    StreamLetters,
+    StreamMessageReceived,
+    SwarmSeen,
+)
+from swarm_consensus.features.event_log.node.capture import POLL_S, Capture
+from swarm_consensus.features.event_log.settings import stream_settings
+from swarm_consensus.features.event_log.trail_messages import (
+    AuditRequest,
+    EvidenceNotification,
+    StepsNotification,
+)
+from swarm_consensus.nodes.node_part import NodePart, PartContext
+from swarm_consensus.nodes.offered_qos import qos_text
+from swarm_consensus.nodes.parking import YieldingFuture
+from swarm_consensus.nodes.runtime_requests import INACTIVE
+from swarm_consensus.runtime.driver import Driver
+from swarm_consensus.srv import AppendRecords, ReadRecords
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.event_log.node.streams import StreamStore
+
+FOLDER = 'streams'
+# Interval for checking for new publishers and for object map changes.
+LOOK_S = 1.0
+# Maximum numbers of topic and peer messages buffered until the thread starts.
+EARLY_MAX, EARLY_NEWS_MAX = 10_000, 100
+
+News = StreamMessageReceived | SwarmSeen | EvidenceNotification | StepsNotification
+
+
+class StreamServices(NodePart):
+    """Node part for the event log; created before the parts whose topics it captures."""
+
+    outputs: ClassVar[tuple[type, ...]] = get_args(News)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._config = context.config
+        self._failed = context.failed
+        self._settings = stream_settings(map(str, context.values['streams']), context.values)
+        self._folder: Path | None = None
+        self._store: StreamStore | None = None
+        self._lock = threading.Lock()
+        self._early: deque[Callable[[StreamStore], None]] = deque(maxlen=EARLY_MAX)
+        self._news: deque[StreamMessageReceived | SwarmSeen] = deque(maxlen=EARLY_NEWS_MAX)
+        self._incarnation = 0
+        self._beginning = False
+        self._capture: Capture | None = None
+        self._timers: list[Timer] = []
+        # Stream names, keyed by the fully qualified topic that they capture.
+        self._topics: dict[str, list[str]] = {}
+        for name, topic in self._resolved('topic').items():
+            self._topics.setdefault(topic, []).append(name)
+        # The QoS of the node's own publishers, by topic.
+        self._qos: dict[str, str] = {}
+        self._played = self._resolved('play')
+        self._audits = bool(context.values['event_streams'])
+        self._sees = self._audits and self._config.objects
+        self._newest_map: deque[tuple[bytes, int]] = deque(maxlen=1)
+        self._taps = context.taps
+        if self._sees:
+            self._taps.add(
+                self._node.resolve_topic_name('object_map'),
+                lambda _, serialized: self._newest_map.append((serialized, time.time_ns())),
+                listens=False,
+            )
+        for topic in self._topics:
+            self._taps.add(topic, self._taker(topic))
+        self._serve(ReadRecords, 'read_records', self._on_read)
+        self._serve(AppendRecords, 'append_records', self._on_append)
+
+    def _resolved(self, key: str) -> dict[str, str]:
+        """Return the full names of the topics that a setting names, by stream."""
+        return {
+            name: self._node.resolve_topic_name(str(settings[key]))
+            for name, settings in self._settings.items()
+            if settings[key]
+        }
+
+    # -- lifecycle --------------------------------------------------------------------------------
+
+    def begin(self, driver: Driver) -> None:
+        """Start capturing."""
+        self._qos = {
+            each.topic_name: qos_text([each.qos_profile])
+            for each in self._node.publishers
+            if each.topic_name in self._topics
+        }
+        super().begin(driver)
+        if self._audits:
+            driver.put(AuditRequest())
+        self._taps.begin()
+        others = self._taps.left
+        if others:
+            self._capture = Capture(self._node, others, self._keep_captured)
+            self._every(POLL_S, self._capture.poll)
+        if others or self._sees:
+            self._every(LOOK_S, self._look)
+
+    def _every(self, period_s: float, call: Callable[[], None]) -> None:
+        clock = Clock(clock_type=ClockType.STEADY_TIME)
+        self._timers.append(
+            self._node.create_timer(period_s, call, callback_group=self._group, clock=clock)
+        )
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Set the stream directory, now that this robot has locked its data directory."""
+        self._folder, self._incarnation = folder / FOLDER, incarnation
+        if self._config.copies or self._played:
+            self._begin_soon()
+        return {}
+
+    def end(self) -> None:
+        """Flush pending records and stop the thread."""
+        while self._timers:
+            self._node.destroy_timer(self._timers.pop())
+        if self._capture is not None:
+            self._capture.destroy()
+            self._capture = None
+        self._look()
+        if self._early:
+            self._begun()
+        super().end()
+        with self._lock:
+            self._folder = None
+            store, self._store = self._store, None
+        if store is not None:
+            store.close()
+
+    def destroy(self) -> None:
+        """Destroy the entities."""
+        super().destroy()
+        self._taps.clear()
+
+    # -- capture -----------------------------------------------------------------------------------
+
+    def _taker(self, topic: str) -> Callable[[type, Any], None]:
+        return lambda kind, message: self._keep(topic, kind, message)
+
+    def _keep(self, topic: str, kind: type, message: Any) -> None:
+        """Queue a message for writing; runs in the thread that delivered it."""
+        time_ns, qos = time.time_ns(), self._qos.get(topic, '')
+        self._hand_over(lambda store: store.keep_message(topic, kind, qos, message, time_ns))
+
+    def _keep_captured(
+        self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
+    ) -> None:
+        self._hand_over(lambda store: store.keep_captured(topic, kind, qos, messages))
+
+    def _look(self) -> None:
+        if self._capture is not None:
+            self._capture.look_around()
+        if self._newest_map:
+            newest = self._newest_map.pop()
+            self._hand_over(lambda store: store.keep_map(*newest))
+
+    def _hand_over(self, job: Callable[[StreamStore], None]) -> None:
+        """Run a job on the stream store, now or once it has started."""
+        if self._driver is None:
+            return
+        self._early.append(job)
+        store = self._store
+        if store is not None:
+            store.keep(self._early)
+        else:
+            self._begin_soon()
+
+    def _begin_soon(self) -> None:
+        if not self._beginning:
+            self._beginning = True
+            # Import the stream modules in the background, so that the runtime is not blocked.
+            threading.Thread(target=self._begun, name='event log', daemon=True).start()
+
+    def _begun(self) -> StreamStore | None:
+        """Return the stream store, starting it if needed; None if the node is inactive."""
+        with self._lock:
+            if self._store is None and self._folder is not None:
+                from swarm_consensus.features.event_log.node.streams import StreamStore
+
+                self._store = StreamStore(
+                    self._folder,
+                    self._config,
+                    self._incarnation,
+                    settings=self._settings,
+                    topics=self._topics,
+                    warn=self._node.get_logger().warning,
+                    failed=self._failed,
+                    send=self._put,
+                )
+                for name, topic in self._played.items():
+                    speed = float(self._settings[name]['play_speed'])  # type: ignore[arg-type]
+                    self._store.play(self._node, name, topic, speed)
+            store = self._store
+            self._beginning = False
+        if store is not None:
+            store.keep(self._early)
+            store.hear(self._news)
+        return store
+
+    def _put(self, letters: StreamLetters) -> None:
+        driver = self._driver
+        if driver is not None:
+            driver.put(letters)
+
+    # -- from the runtime, in its thread ----------------------------------------------------------
+
+    def deliver(self, output: News) -> None:
+        """Forward records to write, peer messages about copies, and membership updates."""
+        if isinstance(output, EvidenceNotification | StepsNotification):
+            time_ns = time.time_ns()
+            self._hand_over(lambda store: store.keep_audit(output, time_ns))
+            return
+        self._news.append(output)
+        store = self._store
+        if store is not None:
+            store.hear(self._news)
+
+    # -- services ---------------------------------------------------------------------------------
+
+    async def _on_append(
+        self, request: AppendRecords.Request, response: AppendRecords.Response
+    ) -> AppendRecords.Response:
+        return await self._answer(response, lambda store, done: store.append(request, done))
+
+    async def _on_read(
+        self, request: ReadRecords.Request, response: ReadRecords.Response
+    ) -> ReadRecords.Response:
+        return await self._answer(response, lambda store, done: store.read(request, done))
+
+    async def _answer(
+        self, response: Any, ask: Callable[[StreamStore, Callable[[Any], None]], None]
+    ) -> Any:
+        """Send a request to the stream store and return the filled-in response."""
+        store = self._begun()
+        if store is None:
+            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            return response
+        answered: YieldingFuture[Callable[[Any], None]] = YieldingFuture()
+        ask(store, lambda fill: self._requests.in_turn(answered.set_result, fill))
+        fill = await answered
+        assert fill is not None
+        fill(response)
+        return response

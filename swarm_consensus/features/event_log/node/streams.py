@@ -1,0 +1,307 @@
+"""Access to a robot's streams for its services and topics; imported on first use."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Mapping, Sequence
+from functools import cache, partial
+import math
+from pathlib import Path
+import threading
+import time
+from typing import Any
+
+from rclpy.node import Node
+from rclpy.serialization import serialize_message
+
+from swarm_consensus.decision.types import Level, Status
+from swarm_consensus.features.event_log.messages import (
+    StreamLetters,
+    StreamMessageReceived,
+    SwarmSeen,
+)
+from swarm_consensus.features.event_log.node.convert import (
+    append_from_request,
+    channel_of,
+    fill_read_response,
+)
+from swarm_consensus.features.event_log.node.objects import ObjectRecords
+from swarm_consensus.features.event_log.node.player import Player
+from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
+from swarm_consensus.features.event_log.protocol.records import (
+    PRODUCER_CHARACTERS_MAX,
+    Appended,
+    Channel,
+    NewRecord,
+    RecordAppend,
+    StreamPage,
+    StreamSettings,
+)
+from swarm_consensus.features.event_log.runtime.feature import copy_sizes
+from swarm_consensus.features.event_log.store.book import StreamBook
+from swarm_consensus.features.event_log.store.copies import Copies
+from swarm_consensus.features.event_log.store.stream import Stream
+from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
+from swarm_consensus.features.event_log.store.worker import (
+    MakeCopies,
+    StreamRefusal,
+    StreamReport,
+    StreamWorker,
+)
+from swarm_consensus.features.event_log.trail_messages import (
+    EvidenceNotification,
+    StepsNotification,
+)
+from swarm_consensus.msg import Decision, StreamState, TaskState
+from swarm_consensus.nodes.matched_subscription import type_name
+from swarm_consensus.runtime.config import RuntimeConfig
+from swarm_consensus.srv import AppendRecords, ReadRecords
+
+COUNT_DEFAULT, COUNT_MAX = 1_000, 10_000
+WAIT_S_MAX = 10.0
+# Timeout for peers to acknowledge that they have persisted an append.
+ACKS_S = 4.0
+
+Fill = Callable[[Any], None]
+
+
+class StreamStore:
+    """
+    The open streams of a robot; thread-safe.
+
+    :param folder: directory that contains all streams.
+    :param incarnation: number of this boot.
+    :param settings: parameter values, by stream.
+    :param topics: stream names, keyed by captured topic.
+    :param failed: called with an error that stops the stream thread or a player thread.
+    :param send: passes messages for other robots to the runtime.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        config: RuntimeConfig,
+        incarnation: int,
+        *,
+        settings: Mapping[str, Mapping[str, Any]],
+        topics: Mapping[str, Sequence[str]],
+        warn: Callable[[str], object],
+        failed: Callable[[Exception], object],
+        send: Callable[[StreamLetters], object],
+    ) -> None:
+        self._topics = topics
+        self._failed = failed
+        self._robot = config.robot
+        self._objects = ObjectRecords()
+        self._players: list[Player] = []
+        self._copies, self._acks = (
+            {name: int(each[key]) for name, each in settings.items()} for key in ('copies', 'acks')
+        )
+        self._captured = {name: str(each['topic']) for name, each in settings.items()}
+        self._channel = cache(_channel)
+        self._keeping = threading.Lock()
+        self._worker = StreamWorker(
+            folder,
+            config.robot,
+            {name: _settings(each) for name, each in settings.items()},
+            {name: 'ros2' for name, topic in self._captured.items() if topic},
+            warn,
+            failed,
+            self._copying(config, incarnation) if config.copies else None,
+            lambda letters: send(StreamLetters(letters)),
+        )
+
+    def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:
+        """Return a factory for the component that replicates streams to other robots."""
+        # To exceed this, an earlier boot would have had to write one record per microsecond since
+        # 1970.
+        floor = incarnation * 1_000
+
+        def make(book: StreamBook, complain: Callable[[str, str], object], now_ns: int) -> Copies:
+            outgoing = OutgoingBatch(*copy_sizes(config))
+            return Copies(book, self._copies, floor, outgoing, time.time_ns, complain, now_ns)
+
+        return make
+
+    def hear(self, news: deque[StreamMessageReceived | SwarmSeen]) -> None:
+        """Drain a queue of peer messages and membership updates into the worker."""
+        with self._keeping:
+            while news:
+                self._worker.hear(_teller(news.popleft()))
+
+    def close(self) -> None:
+        """Flush pending records and stop."""
+        for player in self._players:
+            player.close()
+        self._worker.close()
+
+    def keep(self, jobs: deque[Callable[[StreamStore], None]]) -> None:
+        """Drain a queue of jobs that submit records."""
+        # The lock keeps the records in order.
+        with self._keeping:
+            while jobs:
+                jobs.popleft()(self)
+
+    def keep_message(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> None:
+        """Queue a message that this node published for writing."""
+        make = partial(self._append, topic, kind, qos, message, time_ns)
+        for stream in self._topics[topic]:
+            self._worker.keep(stream, make)
+
+    def keep_captured(
+        self, topic: str, kind: type, qos: str, messages: list[tuple[bytes, int]]
+    ) -> None:
+        """Queue another node's serialized, timestamped messages for writing."""
+
+        def make(some: list[tuple[bytes, int]]) -> RecordAppend:
+            channel = self._channel(topic, kind, qos)
+            return RecordAppend(
+                tuple([NewRecord(data, channel, '', at_ns) for data, at_ns in some])
+            )
+
+        size = sum([len(data) for data, _ in messages])
+        for stream in self._topics[topic]:
+            # An oversized message must not cause the others to be rejected.
+            together = size <= self._worker.settings[stream].record_bytes_max
+            for some in [messages] if together else [[each] for each in messages]:
+                self._worker.keep(stream, partial(make, some))
+
+    def keep_audit(self, news: EvidenceNotification | StepsNotification, time_ns: int) -> None:
+        """Queue evidence or mission steps for writing."""
+        if isinstance(news, StepsNotification):
+            self._worker.keep('mission_steps', partial(steps_append, news, time_ns))
+        else:
+            self._worker.keep('evidence', partial(evidence_append, news, self._robot, time_ns))
+
+    def keep_map(self, serialized: bytes, time_ns: int) -> None:
+        """Queue the changes in an object map for writing."""
+        self._worker.keep('objects', partial(self._objects.append, serialized, time_ns))
+
+    def play(self, node: Node, stream: str, topic: str, speed: float) -> None:
+        """Publish the messages of a stream on a topic, until `close`."""
+        self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
+
+    def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> RecordAppend:
+        """Build the append for a message; runs in the stream thread."""
+        producer, number = _number(message)
+        data = message if isinstance(message, bytes) else serialize_message(message)
+        record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
+        return RecordAppend((record,), producer, number)
+
+    def append(self, request: AppendRecords.Request, done: Callable[[Fill], object]) -> None:
+        """Append records, then pass `done` a function that fills in the response."""
+        try:
+            append = append_from_request(request)
+        except ValueError as error:
+            done(_refused(str(error)))
+            return
+
+        def tell(result: Appended | StreamRefusal) -> None:
+            if isinstance(result, StreamRefusal):
+                done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
+                return
+            offset, repeated = result.offset, result.repeated
+
+            def fill(response: AppendRecords.Response) -> None:
+                response.status = int(Status.DECIDED)
+                response.offset, response.repeated = offset, repeated
+
+            done(fill)
+
+        acks = self._acks.get(request.stream, 1)
+        self._worker.append(request.stream, append, tell, acks, ACKS_S)
+
+    def read(self, request: ReadRecords.Request, done: Callable[[Fill], object]) -> None:
+        """Read records, then pass `done` a function that fills in the response."""
+        if not request.stream:
+            self._worker.reports(lambda reports: done(self._listed(reports)))
+            return
+        begin = _begin(request)
+        if begin is None:
+            done(_refused(f'begin is {request.begin}, give one of the constants of ReadRecords'))
+            return
+
+        def tell(result: StreamPage | StreamRefusal) -> None:
+            if isinstance(result, StreamRefusal):
+                done(_refused(result.reason, Status.REFUSED if result.certain else Status.UNKNOWN))
+                return
+
+            def fill(response: ReadRecords.Response) -> None:
+                response.status = int(Status.DECIDED)
+                fill_read_response(response, result)
+
+            done(fill)
+
+        wait_s = min(request.wait, WAIT_S_MAX) if request.wait > 0 else 0.0
+        count = min(request.count_max or COUNT_DEFAULT, COUNT_MAX)
+        self._worker.read(request.stream, begin, count, tell, wait_s)
+
+    def _listed(self, reports: Sequence[StreamReport]) -> Fill:
+        def fill(response: ReadRecords.Response) -> None:
+            response.status = int(Status.DECIDED)
+            response.streams = [
+                StreamState(
+                    name=each.name,
+                    start=each.start,
+                    end=each.end,
+                    size=each.size_bytes,
+                    topic=self._captured.get(each.name, ''),
+                )
+                for each in reports
+            ]
+
+        return fill
+
+
+def _teller(news: StreamMessageReceived | SwarmSeen) -> Callable[[Copies, int], object]:
+    if isinstance(news, SwarmSeen):
+        return lambda copies, now_ns: copies.see(news.view, now_ns)
+    return lambda copies, now_ns: copies.receive(news.sender, news.message, now_ns)
+
+
+def _settings(values: Mapping[str, Any]) -> StreamSettings:
+    return StreamSettings(
+        age_max_ns=math.ceil(float(values['age_max']) * 1e9),
+        bytes_max=int(values['bytes_max']),
+        record_bytes_max=int(values['record_bytes_max']),
+        compacted=bool(values['compacted']),
+    )
+
+
+def _refused(reason: str, status: Status = Status.REFUSED) -> Fill:
+    def fill(response: Any) -> None:
+        response.status, response.reason = int(status), reason
+
+    return fill
+
+
+def _begin(request: ReadRecords.Request) -> Callable[[Stream], int] | None:
+    """Return a function that finds the start offset, or None if `begin` is invalid."""
+    time_ns = request.time.sec * 1_000_000_000 + request.time.nanosec
+    return {
+        ReadRecords.Request.OLDEST: lambda stream: stream.start,
+        ReadRecords.Request.OFFSET: lambda _: request.offset,
+        ReadRecords.Request.TIME: lambda stream: stream.find(time_ns),
+        ReadRecords.Request.END: lambda stream: stream.end,
+    }.get(request.begin)
+
+
+def _channel(topic: str, kind: type, qos: str) -> Channel:
+    return channel_of(topic, 'cdr', type_name(kind), qos)
+
+
+def _number(message: Any) -> tuple[str, int]:
+    """
+    Return a message's deduplication key; a rebooted robot republishes its log entries.
+
+    :returns: (producer, number); ('', 0) for messages that are never republished.
+    """
+    producer, number = '', 0
+    if isinstance(message, TaskState):
+        producer, number = f'task/{message.task}', message.index
+    elif isinstance(message, Decision) and message.revision:
+        if message.level == Level.COMMITTED and message.index:
+            producer, number = 'log', message.index
+        elif message.level == Level.AGREED:
+            producer, number = f'agreed/{message.subject}', message.revision
+    return (producer, number) if len(producer) <= PRODUCER_CHARACTERS_MAX else ('', 0)

@@ -1,0 +1,219 @@
+"""
+Encoding of the MCAP records that make up a segment.
+
+The format is at https://mcap.dev/spec. Numbers are little-endian; each record is its opcode, the
+length of its content, and the content.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from enum import IntEnum
+import struct
+import zlib
+
+from swarm_consensus.features.event_log.protocol.records import Channel
+
+MAGIC = b'\x89MCAP0\r\n'
+# Key in a channel's metadata.
+QOS_KEY = 'offered_qos_profiles'
+_QOS_COMMENT = f'# {QOS_KEY}: '.encode()
+# Foxglove accepts only this kind of schema for JSON.
+_ANY_JSON = ('jsonschema', b'{"type": "object", "properties": {}}')
+
+
+class Opcode(IntEnum):
+    """MCAP record types; those from 0x80 on are private to this package."""
+
+    HEADER = 0x01
+    FOOTER = 0x02
+    SCHEMA = 0x03
+    CHANNEL = 0x04
+    MESSAGE = 0x05
+    CHUNK = 0x06
+    MESSAGE_INDEX = 0x07
+    CHUNK_INDEX = 0x08
+    STATISTICS = 0x0B
+    METADATA = 0x0C
+    METADATA_INDEX = 0x0D
+    SUMMARY_OFFSET = 0x0E
+    DATA_END = 0x0F
+    CONTENTS = 0x80
+    ORIGIN = 0x81
+
+
+PREFIX = struct.Struct('<BQ')
+_LENGTH = struct.Struct('<I')
+_DEFINITION = struct.Struct('<HH')
+_SUMMARY_OFFSET = struct.Struct('<BQQ')
+_PLACE = struct.Struct('<QQ')
+_FOOTER = struct.Struct('<BQQQ')
+
+
+def record(opcode: Opcode, content: bytes) -> bytes:
+    """Encode an MCAP record."""
+    return PREFIX.pack(opcode, len(content)) + content
+
+
+def text(written: str) -> bytes:
+    """Encode a length-prefixed string."""
+    encoded = written.encode()
+    return _LENGTH.pack(len(encoded)) + encoded
+
+
+def _texts(pairs: Mapping[str, str]) -> bytes:
+    content = b''.join(text(key) + text(each) for key, each in pairs.items())
+    return _LENGTH.pack(len(content)) + content
+
+
+def header(profile: str) -> bytes:
+    """Return the magic bytes and header of a file."""
+    return MAGIC + record(Opcode.HEADER, text(profile) + text('swarm_consensus'))
+
+
+def metadata(name: str, pairs: Mapping[str, str]) -> bytes:
+    """Encode human-readable metadata, which `mcap info` and Foxglove display."""
+    return record(Opcode.METADATA, text(name) + _texts(pairs))
+
+
+def metadata_index(data: bytes) -> bytes:
+    """Return the index of the metadata after a file's header, or b'' if there is none."""
+    at = len(MAGIC) + PREFIX.size + PREFIX.unpack_from(data, len(MAGIC))[1]
+    opcode, size = PREFIX.unpack_from(data, at)
+    if opcode != Opcode.METADATA:
+        return b''
+    name = _Fields(data, at + PREFIX.size)
+    place = _PLACE.pack(at, PREFIX.size + size)
+    return record(Opcode.METADATA_INDEX, place + text(name.text()))
+
+
+def join_qos(channel: Channel) -> bytes:
+    """
+    Return the schema of a channel, with its QoS as a comment in the first line.
+
+    Release 0.2.0 drops the metadata of a channel, and its message StreamChannel has no field for
+    it. Both keep the comment.
+    """
+    comment = _QOS_COMMENT + channel.qos.encode() + b'\n' if channel.qos else b''
+    return comment + channel.schema
+
+
+def split_qos(data: bytes) -> tuple[bytes, str]:
+    """Return the schema and the QoS in the result of `join_qos`."""
+    if not data.startswith(_QOS_COMMENT):
+        return data, ''
+    qos, _, rest = data.removeprefix(_QOS_COMMENT).partition(b'\n')
+    return rest, qos.decode()
+
+
+def schema(number: int, channel: Channel) -> bytes:
+    """
+    Encode a channel's schema, using the channel's ID as the schema ID.
+
+    rosbag2 cannot open a file with a schemaless channel. An untyped channel therefore gets an
+    unnamed schema, which every release of this package reads as untyped.
+    """
+    encoding, data = channel.schema_encoding, join_qos(channel)
+    if channel.encoding == 'json' and not channel.schema_name:
+        encoding, data = _ANY_JSON
+    content = struct.pack('<H', number) + text(channel.schema_name) + text(encoding)
+    return record(Opcode.SCHEMA, content + _LENGTH.pack(len(data)) + data)
+
+
+def channel(number: int, described: Channel) -> bytes:
+    """Encode a channel record."""
+    texts = text(described.topic) + text(described.encoding)
+    notes = _texts({QOS_KEY: described.qos} if described.qos else {})
+    return record(Opcode.CHANNEL, _DEFINITION.pack(number, number) + texts + notes)
+
+
+class Definitions:
+    """
+    The channels of a segment, collected while reading its records.
+
+    :ivar channels: channels by ID.
+    """
+
+    def __init__(self) -> None:
+        self._schemas: dict[int, tuple[str, str, bytes, str]] = {}
+        self.channels: dict[int, Channel] = {}
+
+    def read(self, data: bytes, at: int, end: int) -> int:
+        """Read the schemas and channels starting at `at`; return their end position."""
+        while at < end and data[at] in (Opcode.SCHEMA, Opcode.CHANNEL):
+            opcode, size = PREFIX.unpack_from(data, at)
+            at += PREFIX.size
+            fields = _Fields(data, at)
+            number = fields.number(2)
+            if opcode == Opcode.SCHEMA:
+                name, encoding = fields.text(), fields.text()
+                content = fields.bytes(fields.number(4))
+                if name:
+                    self._schemas[number] = (name, encoding, *split_qos(content))
+            else:
+                found = self._schemas.get(fields.number(2), ('', '', b'', ''))
+                self.channels[number] = Channel(fields.text(), fields.text(), *found)
+            at += size
+        return at
+
+
+class _Fields:
+    """Reader for the fields of a record with a verified checksum."""
+
+    def __init__(self, data: bytes, at: int) -> None:
+        self._data = data
+        self._at = at
+
+    def bytes(self, size: int) -> bytes:
+        self._at += size
+        return self._data[self._at - size : self._at]
+
+    def number(self, size: int) -> int:
+        return int.from_bytes(self.bytes(size), 'little')
+
+    def text(self) -> str:
+        return self.bytes(self.number(4)).decode()
+
+
+def data_end() -> bytes:
+    """Return the record that follows the last chunk."""
+    return record(Opcode.DATA_END, bytes(4))
+
+
+def ending(summary: Iterable[tuple[Opcode, bytes]], at: int) -> bytes:
+    """
+    Return a file's trailer, starting with the data end record.
+
+    :param summary: groups of records, one per opcode.
+    :param at: file position at which the trailer starts.
+    """
+    start = at + len(data_end())
+    groups, offsets, place = [], [], start
+    for opcode, group in summary:
+        if group:
+            offset = _SUMMARY_OFFSET.pack(opcode, place, len(group))
+            offsets.append(record(Opcode.SUMMARY_OFFSET, offset))
+            groups.append(group)
+            place += len(group)
+    body = b''.join(groups + offsets)
+    footer = _FOOTER.pack(Opcode.FOOTER, 20, start if body else 0, place if body else 0)
+    checksum = zlib.crc32(footer, zlib.crc32(body)) if body else 0
+    return data_end() + body + footer + _LENGTH.pack(checksum) + MAGIC
+
+
+def summary_of(data: bytes) -> tuple[int, int] | None:
+    """Return the start and end of a file's index, or None if it is missing or corrupt."""
+    at = len(data) - len(MAGIC) - _LENGTH.size - _FOOTER.size
+    if at < 0 or not data.endswith(MAGIC):
+        return None
+    opcode, _, start, _ = _FOOTER.unpack_from(data, at)
+    (checksum,) = _LENGTH.unpack_from(data, at + _FOOTER.size)
+    if opcode != Opcode.FOOTER or not 0 < start <= at:
+        return None
+    if zlib.crc32(memoryview(data)[start : at + _FOOTER.size]) != checksum:
+        return None
+    return start, at
+
+
+# The shortest trailer, without an index.
+END = ending((), 0)

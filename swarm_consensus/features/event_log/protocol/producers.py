@@ -1,0 +1,69 @@
+"""
+Tracking of each producer's last write, used to deduplicate retries.
+
+Based on Kafka's KIP-98, except that sequence numbers may have gaps, so a producer can use its own
+event numbers. A producer must therefore wait for the response to one append before sending the
+next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarm_consensus.features.event_log.protocol.records import Appended, RecordAppend
+from swarm_consensus.protocols.values import value
+
+# Maximum number of tracked producers; the least recently active is evicted first.
+PRODUCERS_MAX = 1_000
+
+
+@value
+class ProducerRun:
+    """
+    Consecutive records from one producer.
+
+    :param number: producer's sequence number of the first record.
+    :param offset: offset of the first record.
+    """
+
+    producer: str
+    number: int
+    offset: int
+    count: int
+
+
+class Producers:
+    """The last run of each producer."""
+
+    def __init__(self, runs: Iterable[ProducerRun] = ()) -> None:
+        self._runs: dict[str, ProducerRun] = {}
+        for run in runs:
+            self.note(run)
+
+    def note(self, run: ProducerRun) -> None:
+        """Record a written run."""
+        # Reinsert at the end to keep the producers ordered by their last write.
+        self._runs.pop(run.producer, None)
+        self._runs[run.producer] = run
+        if len(self._runs) > PRODUCERS_MAX:
+            del self._runs[next(iter(self._runs))]
+
+    def repeated(self, append: RecordAppend) -> Appended:
+        """Return how many of the records are duplicates, and the offset of the first."""
+        run = self._runs.get(append.producer) if append.producer else None
+        if run is None:
+            return Appended(-1)
+        repeated = min(len(append.records), max(0, run.number + run.count - append.number))
+        before = append.number - run.number
+        return Appended(run.offset + before if repeated and before >= 0 else -1, repeated)
+
+    def copy(self) -> Producers:
+        """Return an independent copy."""
+        other = Producers()
+        other._runs = self._runs.copy()
+        return other
+
+    @property
+    def runs(self) -> tuple[ProducerRun, ...]:
+        """Return all runs, least recently written first."""
+        return tuple(self._runs.values())

@@ -1,0 +1,278 @@
+"""
+Segments: the files of a stream, each a complete MCAP file named after its first offset.
+
+A segment starts with an `Origin`, which summarizes earlier segments so that they can be deleted.
+Chunks follow. A growing segment ends with a minimal MCAP trailer, which each write overwrites. When
+the next segment starts, it gets the index that other tools use for seeking.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections import Counter
+from collections.abc import Iterable
+import struct
+import zlib
+
+from swarm_consensus.features.event_log.protocol import chunks, mcap
+from swarm_consensus.features.event_log.protocol.chunks import ChunkIndex
+from swarm_consensus.features.event_log.protocol.mcap import Definitions, Opcode
+from swarm_consensus.features.event_log.protocol.producers import ProducerRun
+from swarm_consensus.features.event_log.protocol.records import Channel
+from swarm_consensus.protocols.values import value
+
+FORMAT = 1
+SUFFIX = '.mcap'
+
+# Checksum of the rest; then format, epoch, first offset, end, previous latest time, run count.
+_ORIGIN = struct.Struct('<IIIQQQI')
+_CHECKSUM_BYTES = 4
+_RUN = struct.Struct('<QQIH')
+_CHUNK_INDEX = struct.Struct('<QQQQI')
+_INDEX_PLACE = struct.Struct('<HQ')
+_INDEX_END = struct.Struct('<QIQQ')
+_STATISTICS = struct.Struct('<QHIIIIQQI')
+_COUNT = struct.Struct('<HQ')
+
+
+def name_of(first: int) -> str:
+    """Return the file name for a segment's first offset; names sort in offset order."""
+    return f'{first:020}{SUFFIX}'
+
+
+def first_of(name: str) -> int | None:
+    """Return a segment's first offset, or None if the name is not a segment's."""
+    digits = name.removesuffix(SUFFIX)
+    return int(digits) if len(digits) == 20 and digits.isdecimal() and name != digits else None
+
+
+@value
+class Origin:
+    """
+    A segment's summary of the segments before it.
+
+    :param epoch: identifies the opening of the stream during which the segment was started.
+    :param first: first offset of the segment.
+    :param end: end of the covered offset range if the segment was compacted; otherwise 0.
+    :param latest_ns: newest record timestamp in the previous segment; 0 if unknown.
+    :param runs: last run of each producer.
+    """
+
+    epoch: int
+    first: int
+    end: int = 0
+    latest_ns: int = 0
+    runs: tuple[ProducerRun, ...] = ()
+
+
+def begin(origin: Origin, stream: str, profile: str) -> bytes:
+    """
+    Encode the start of a segment, up to its first chunk.
+
+    :param stream: name of the stream, for display.
+    :param profile: MCAP profile; 'ros2' if all records are ROS messages.
+    """
+    named = [(run, run.producer.encode()) for run in origin.runs]
+    runs = [_RUN.pack(r.number, r.offset, r.count, len(name)) + name for r, name in named]
+    head = _ORIGIN.pack(
+        *(0, FORMAT, origin.epoch, origin.first, origin.end, origin.latest_ns, len(runs))
+    )
+    content = b''.join([head, *runs])[_CHECKSUM_BYTES:]
+    checksum = zlib.crc32(content).to_bytes(_CHECKSUM_BYTES, 'little')
+    notes = {'stream': stream, 'first_offset': str(origin.first)}
+    return (
+        mcap.header(profile)
+        + mcap.metadata('swarm_consensus/stream', notes)
+        + mcap.record(Opcode.ORIGIN, checksum + content)
+    )
+
+
+class FormatError(ValueError):
+    """The segment was written by a newer release and must not be modified."""
+
+
+def read_origin(data: bytes) -> tuple[Origin, int] | None:
+    """
+    Return a segment's origin and the position of its chunks, or None if it is corrupt.
+
+    :raises FormatError: a newer release wrote the segment.
+    """
+    at = len(mcap.MAGIC)
+    while at + mcap.PREFIX.size <= len(data):
+        opcode, size = mcap.PREFIX.unpack_from(data, at)
+        at += mcap.PREFIX.size
+        if opcode == Opcode.ORIGIN:
+            break
+        at += size
+    else:
+        return None
+    content = data[at : at + size]
+    if size < _ORIGIN.size or len(content) < size:
+        return None
+    checksum, form, epoch, first, end, latest_ns, count = _ORIGIN.unpack_from(content)
+    if zlib.crc32(content[_CHECKSUM_BYTES:]) != checksum:
+        return None
+    if form > FORMAT:
+        raise FormatError(f'it has format {form}, and this release knows {FORMAT}; update it')
+    runs, place = [], _ORIGIN.size
+    for _ in range(count):
+        number, offset, records, length = _RUN.unpack_from(content, place)
+        place += _RUN.size + length
+        runs.append(ProducerRun(content[place - length : place].decode(), number, offset, records))
+    return Origin(epoch, first, end, latest_ns, tuple(runs)), at + size
+
+
+@value
+class Gap:
+    """
+    A corrupt range within a segment.
+
+    :param first: offset of the first lost record.
+    :param end: offset after the last lost record.
+    """
+
+    first: int
+    end: int
+
+
+class Contents:
+    """
+    In-memory index of a segment's chunks.
+
+    :param first: first offset of the segment.
+    :param at: file position of the first chunk.
+    :ivar at: file positions of the chunks.
+    :ivar first: first offset of each chunk; `latest_ns` has the newest timestamp up to each chunk's
+        end.
+    :ivar end: file position after the last chunk.
+    :ivar next: offset after the last record.
+    :ivar gaps: corrupt ranges, excluding losses at the end of the file.
+    :ivar closed: whether a valid trailer follows the last chunk.
+    """
+
+    def __init__(self, first: int, at: int) -> None:
+        self.at = array('Q')
+        self.first = array('Q')
+        self.latest_ns = array('Q')
+        self.channels: dict[int, Channel] = {}
+        self.gaps: list[Gap] = []
+        self.end = at
+        self.next = first
+        self.epoch = 0
+        self.closed = True
+
+    def add(self, chunk: ChunkIndex) -> None:
+        """Append a chunk to the index."""
+        self.at.append(chunk.at)
+        self.first.append(chunk.first)
+        self.latest_ns.append(max(chunk.latest_ns, self.newest_ns))
+        self.end, self.next, self.epoch = chunk.end, chunk.last + 1, chunk.epoch
+
+    @property
+    def newest_ns(self) -> int:
+        """Return the newest record timestamp, or 0 if there are no records."""
+        return self.latest_ns[-1] if self.latest_ns else 0
+
+
+def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
+    """
+    Scan a segment and return its contents, skipping corrupt parts.
+
+    :param data: the whole file.
+    :param first: first offset, from the file name.
+    :param compacted: whether the segment may have gaps in its offsets.
+    :raises FormatError: a newer release wrote the segment.
+    """
+    origin = read_origin(data)
+    found = Contents(first, 0 if origin is None else origin[1])
+    definitions = Definitions()
+    while True:
+        at = found.end
+        chunk = chunks.chunk_at(data, at, at)
+        if chunk is None and not _is_end(data, at):
+            chunk = chunks.find(data, at, 0)
+        if chunk is None:
+            break
+        if chunk.at > at or (chunk.first > found.next and not compacted):
+            found.gaps.append(Gap(found.next, chunk.first))
+        chunks.define(data, chunk.at, definitions)
+        found.add(chunk)
+    summary = mcap.summary_of(data)
+    if summary is not None:
+        # Also read the channels from the summary, in case their defining chunk is corrupt.
+        definitions.read(data, *summary)
+    found.channels = definitions.channels
+    found.closed = origin is not None and _is_end(data, found.end)
+    return found
+
+
+def _is_end(data: bytes, at: int) -> bool:
+    """Return whether a segment's data section ends at this position."""
+    end = mcap.data_end()
+    return data.startswith(end, at) and data.endswith(mcap.MAGIC)
+
+
+def count_of(data: bytes) -> int:
+    """Return the record count from a segment's index, or -1 if it has no index."""
+    summary = mcap.summary_of(data)
+    if summary is None:
+        return -1
+    at, end = summary
+    while at < end:
+        opcode, size = mcap.PREFIX.unpack_from(data, at)
+        at += mcap.PREFIX.size
+        if opcode == Opcode.STATISTICS:
+            return int.from_bytes(data[at : at + 8], 'little')
+        at += size
+    return -1
+
+
+def index(data: bytes, contents: Contents) -> bytes:
+    """
+    Return the indexed trailer for a full segment.
+
+    :param data: the whole file.
+    """
+    counts: Counter[int] = Counter()
+    indexes = []
+    earliest_ns = 0
+    for at in contents.at:
+        chunk = chunks.chunk_at(data, at, at)
+        if chunk is None:
+            continue  # corrupted since the scan
+        length = mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, at)[1]
+        earliest_ns = min(earliest_ns or chunk.earliest_ns, chunk.earliest_ns)
+        places = []
+        place = at + length
+        while place < chunk.end:
+            size = mcap.PREFIX.unpack_from(data, place)[1]
+            number = int.from_bytes(data[place + 9 : place + 11], 'little')
+            counts[number] += (size - 6) // 16
+            places.append(_INDEX_PLACE.pack(number, place))
+            place += mcap.PREFIX.size + size
+        size = length - 49
+        head = _CHUNK_INDEX.pack(
+            *(chunk.earliest_ns, chunk.latest_ns, at, length, len(places) * _INDEX_PLACE.size)
+        )
+        rest = _INDEX_END.pack(chunk.size - length, 0, size, size)
+        indexes.append(mcap.record(Opcode.CHUNK_INDEX, b''.join([head, *places, rest])))
+    channels = contents.channels
+    statistics = _STATISTICS.pack(
+        *(counts.total(), len(channels)),
+        *(len(channels), 0, 1, len(indexes), earliest_ns, contents.newest_ns),
+        len(counts) * _COUNT.size,
+    ) + _joined(_COUNT.pack(*each) for each in sorted(counts.items()))
+    return mcap.ending(
+        (
+            (Opcode.SCHEMA, _joined(mcap.schema(*each) for each in channels.items())),
+            (Opcode.CHANNEL, _joined(mcap.channel(*each) for each in channels.items())),
+            (Opcode.STATISTICS, mcap.record(Opcode.STATISTICS, statistics)),
+            (Opcode.CHUNK_INDEX, b''.join(indexes)),
+            (Opcode.METADATA_INDEX, mcap.metadata_index(data)),
+        ),
+        contents.end,
+    )
+
+
+def _joined(parts: Iterable[bytes]) -> bytes:
+    return b''.join(parts)

@@ -1,0 +1,1 @@
+"""Runtime behaviour of the event log. Imports no ROS."""

@@ -1,0 +1,328 @@
+"""
+Reading a stream from an offset or a time, skipping and reporting missing records.
+
+Each file is scanned and its checksums are verified on the first read.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import OrderedDict
+from collections.abc import Iterator
+import errno
+
+from swarm_consensus.features.event_log.protocol import chunks, segments
+from swarm_consensus.features.event_log.protocol.batches import RecordBatch, checksum_of, runs_from
+from swarm_consensus.features.event_log.protocol.producers import ProducerRun
+from swarm_consensus.features.event_log.protocol.records import (
+    Missing,
+    Reason,
+    StreamPage,
+    StreamRecord,
+)
+from swarm_consensus.features.event_log.protocol.segments import Contents, FormatError, Gap, Origin
+from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
+from swarm_consensus.features.event_log.store.files import Files
+
+# Most origins are much smaller; with many long producer names, the whole file is read.
+_ORIGIN_BYTES = 1 << 17
+_CONTENTS_MAX = 8
+# Error codes of a missing or unreadable file.
+_LOST = (errno.ENOENT, errno.EIO, errno.EUCLEAN)
+_NOTHING_KNOWN = Origin(0, 0)
+
+
+class Segment:
+    """
+    One file of a stream.
+
+    :ivar first: first offset of the segment.
+    :ivar size: file size in bytes.
+    """
+
+    __slots__ = ('first', 'name', 'origin', 'size')
+
+    def __init__(self, name: str, first: int, size: int) -> None:
+        self.name = name
+        self.first = first
+        self.size = size
+        self.origin: Origin | None = None
+
+
+class StreamReader:
+    """
+    Reader for a stream on disk; not thread-safe.
+
+    :raises StreamError: the directory cannot be read.
+    """
+
+    def __init__(self, files: Files) -> None:
+        self._files = files
+        self._contents: OrderedDict[str, Contents] = OrderedDict()
+        try:
+            found = [(name, segments.first_of(name)) for name in files.names()]
+            self._segments = [
+                Segment(name, first, files.size(name)) for name, first in found if first is not None
+            ]
+        except OSError as error:
+            raise StreamError(f'the folder cannot be read: {error.strerror}') from error
+        self._leftover = self._without_leftovers()
+
+    def _without_leftovers(self) -> list[Segment]:
+        """Drop and return the segments that an earlier compacted segment supersedes."""
+        kept: list[Segment] = []
+        left = []
+        for segment in self._segments:
+            if kept and segment.first < self._origin(kept[-1]).end:
+                left.append(segment)
+            else:
+                kept.append(segment)
+        self._segments = kept
+        return left
+
+    @property
+    def start(self) -> int:
+        """Return the offset of the oldest retained record."""
+        return self._segments[0].first if self._segments else 0
+
+    @property
+    def end(self) -> int:
+        """Return the offset that the next record will get."""
+        if not self._segments:
+            return 0
+        return self._contents_of(self._segments[-1]).next
+
+    @property
+    def size_bytes(self) -> int:
+        """Return the size of all files."""
+        return sum([segment.size for segment in self._segments])
+
+    @property
+    def newest_ns(self) -> int:
+        """Return the newest record timestamp, or 0 if there are no records."""
+        return max([self._newest(place) for place in range(len(self._segments))], default=0)
+
+    # -- reading ----------------------------------------------------------------------------------
+
+    def read(self, offset: int, count_max: int = 1_000, bytes_max: int = 1 << 20) -> StreamPage:
+        """
+        Return records starting at an offset; the page is empty at the end of the stream.
+
+        :param count_max: maximum number of records, at least 1.
+        :param bytes_max: the page ends with the record that reaches this many data bytes.
+        :raises NoSuchOffsetError: no record has ever had the offset.
+        :raises StreamError: a file cannot be read now.
+        """
+        end = self.end
+        if not 0 <= offset <= end:
+            raise NoSuchOffsetError(offset, end)
+        found: list[StreamRecord] = []
+        missing: list[Missing] = []
+        if offset < self.start:
+            missing.append(Missing(Reason.EXPIRED, offset, self.start, self.start - offset))
+            offset = self.start
+        size = 0
+        while offset < end and len(found) < count_max and size < bytes_max:
+            place = self._place_of(offset)
+            behind = self._behind(place)
+            records = self._next_records(self._segments[place], offset)
+            if not records:
+                self._miss(missing, place, offset, behind)
+                offset = behind
+            for record in records:
+                if record.offset > offset:
+                    self._miss(missing, place, offset, record.offset)
+                found.append(record)
+                size += len(record.data)
+                offset = record.offset + 1
+                if len(found) >= count_max or size >= bytes_max:
+                    break
+        return StreamPage(tuple(found), offset, end, tuple(missing))
+
+    def ends_in_damage(self) -> bool:
+        """
+        Return whether the last file's index counts records beyond `end`.
+
+        :raises StreamError: the file cannot be read now.
+        """
+        return any(
+            last.first + segments.count_of(self._read(last)) > self.end
+            for last in self._segments[-1:]
+        )
+
+    def find(self, time_ns: int) -> int:
+        """
+        Return the offset of the first record written at or after a time, or else `end`.
+
+        :raises StreamError: a file cannot be read now.
+        """
+        for place, segment in enumerate(self._segments):
+            if self._newest(place) < time_ns:
+                continue
+            contents = self._contents_of(segment)
+            chunk = bisect_left(contents.latest_ns, time_ns)
+            for record in self._records(segment, contents, chunk, 0):
+                if record.time_ns >= time_ns:
+                    return record.offset
+        return self.end
+
+    # -- replication -------------------------------------------------------------------------------
+
+    def checksum_before(self, offset: int) -> int:
+        """
+        Return the checksum of the record before an offset, or 0 if it is not stored.
+
+        :raises StreamError: a file cannot be read now.
+        """
+        if not self.start < offset <= self.end:
+            return 0
+        records = self.read(offset - 1, 1).records
+        return checksum_of(records[0]) if records and records[0].offset == offset - 1 else 0
+
+    def batch(self, offset: int, bytes_max: int) -> RecordBatch | None:
+        """
+        Return complete writes starting at an offset, or None if there are none.
+
+        :param bytes_max: the batch ends with the write that reaches this many bytes.
+        :raises StreamError: a file cannot be read now.
+        """
+        first = max(offset, self.start)
+        for place in range(max(0, self._place_of(first)), len(self._segments)):
+            segment = self._segments[place]
+            if segment.first > first and not self._origin(self._segments[place - 1]).end:
+                first = segment.first
+            batch = self._batch(segment, first, bytes_max)
+            if batch is not None:
+                return batch
+        return None
+
+    def _batch(self, segment: Segment, first: int, bytes_max: int) -> RecordBatch | None:
+        contents = self._contents_of(segment)
+        begin = max(0, bisect_right(contents.first, first) - 1)
+        behind_gaps = {gap.end for gap in contents.gaps}
+        records: list[StreamRecord] = []
+        runs: list[ProducerRun] = []
+        size, end = 0, first
+        for chunk in range(begin, len(contents.at)):
+            if contents.first[chunk] in behind_gaps and contents.first[chunk] > first:
+                if records:
+                    break
+                first = contents.first[chunk]
+            data = self._chunk(segment, contents, chunk)
+            found = chunks.decode(data, 0, contents.channels, first)
+            if found:
+                records += found
+                runs += runs_from(chunks.runs_of(data, 0), first)
+                size, end = size + len(data), found[-1].offset + 1
+            if size >= bytes_max:
+                break
+        if not records:
+            return None
+        before: tuple[ProducerRun, ...] = ()
+        if first <= contents.first[0]:
+            origin = segments.read_origin(self._read(segment, 0, contents.at[0]))
+            before = () if origin is None else origin[0].runs
+        return RecordBatch(first, end, tuple(records), tuple(runs), before)
+
+    # -- positions ---------------------------------------------------------------------------------
+
+    def _place_of(self, offset: int) -> int:
+        return bisect_right(self._segments, offset, key=lambda segment: segment.first) - 1
+
+    def _behind(self, place: int) -> int:
+        """Return the end offset of a segment."""
+        return self.end if place + 1 == len(self._segments) else self._segments[place + 1].first
+
+    def _next_records(self, segment: Segment, offset: int) -> list[StreamRecord]:
+        """Return the records at or after an offset from the first chunk that has any."""
+        contents = self._contents_of(segment)
+        chunk = max(0, bisect_right(contents.first, offset) - 1)
+        found = self._records(segment, contents, chunk, offset)
+        return found or self._records(segment, contents, chunk + 1, offset)
+
+    def _records(
+        self, segment: Segment, contents: Contents, chunk: int, offset: int
+    ) -> list[StreamRecord]:
+        if chunk >= len(contents.at):
+            return []
+        data = self._chunk(segment, contents, chunk)
+        return chunks.decode(data, 0, contents.channels, offset)
+
+    def _chunk(self, segment: Segment, contents: Contents, chunk: int) -> bytes:
+        at = contents.at[chunk]
+        end = contents.at[chunk + 1] if chunk + 1 < len(contents.at) else contents.end
+        data = self._read(segment, at, end - at)
+        if chunks.chunk_at(data, 0, at) is None:
+            # The chunk was intact when the file was scanned.
+            self._contents.pop(segment.name, None)
+            raise StreamError(f'{segment.name}: has changed on the disk at byte {at:,}; read again')
+        return data
+
+    def _miss(self, missing: list[Missing], place: int, first: int, end: int) -> None:
+        """Record a range of missing records and the reason; merge compacted ranges."""
+        segment = self._segments[place]
+        contents = self._contents_of(segment)
+        gaps = [*contents.gaps]
+        if not contents.closed and place + 1 < len(self._segments):
+            gaps.append(Gap(contents.next, self._behind(place)))
+        damaged = any(gap.first < end and first < gap.end for gap in gaps)
+        # An intact chunk still has every record that it was written with.
+        if damaged or (end > contents.next and not self._origin(segment).end):
+            missing.append(Missing(Reason.DAMAGED, first, end, end - first))
+            return
+        last = missing[-1] if missing else None
+        if last is not None and last.reason is Reason.COMPACTED:
+            first, count = last.first, last.count + end - first
+            missing[-1] = Missing(Reason.COMPACTED, first, end, count)
+        else:
+            missing.append(Missing(Reason.COMPACTED, first, end, end - first))
+
+    def _all_records(self, place: int) -> Iterator[StreamRecord]:
+        """Yield all records of a segment."""
+        contents = self._contents_of(self._segments[place])
+        for chunk in range(len(contents.at)):
+            yield from self._records(self._segments[place], contents, chunk, 0)
+
+    # -- file metadata -----------------------------------------------------------------------------
+
+    def _read(self, segment: Segment, at: int = 0, size: int = -1) -> bytes:
+        try:
+            return self._files.read(segment.name, at, size)
+        except OSError as error:
+            if error.errno in _LOST:
+                return b''
+            raise StreamError(f'{segment.name}: cannot be read: {error.strerror}') from error
+
+    def _origin(self, segment: Segment) -> Origin:
+        """Return a segment's summary of its predecessors, without the producers."""
+        if segment.origin is None:
+            try:
+                found = segments.read_origin(self._read(segment, 0, _ORIGIN_BYTES))
+                if found is None and segment.size > _ORIGIN_BYTES:
+                    found = segments.read_origin(self._read(segment))
+            except FormatError as error:
+                raise StreamError(f'{segment.name}: {error}') from None
+            origin = _NOTHING_KNOWN if found is None else found[0]
+            segment.origin = Origin(origin.epoch, segment.first, origin.end, origin.latest_ns)
+        return segment.origin
+
+    def _newest(self, place: int) -> int:
+        """Return the newest timestamp in a segment."""
+        if place + 1 < len(self._segments):
+            known = self._origin(self._segments[place + 1]).latest_ns
+            if known:
+                return known
+        return self._contents_of(self._segments[place]).newest_ns
+
+    def _contents_of(self, segment: Segment) -> Contents:
+        """Return the table of contents of a segment."""
+        found = self._contents.get(segment.name)
+        if found is None:
+            compacted = bool(self._origin(segment).end)
+            found = segments.contents_of(self._read(segment), segment.first, compacted)
+            self._contents[segment.name] = found
+            if len(self._contents) > _CONTENTS_MAX:
+                self._contents.popitem(last=False)
+        else:
+            self._contents.move_to_end(segment.name)
+        return found

@@ -1,0 +1,413 @@
+"""
+A stream that this robot writes.
+
+All pending appends are batched into one chunk, one write and one sync, and are durable on return. A
+crash preserves every completed append; the one in progress is kept entirely or not at all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+import errno
+
+from swarm_consensus.features.event_log.protocol import chunks, segments
+from swarm_consensus.features.event_log.protocol.batches import RecordBatch
+from swarm_consensus.features.event_log.protocol.mcap import END
+from swarm_consensus.features.event_log.protocol.producers import ProducerRun, Producers
+from swarm_consensus.features.event_log.protocol.records import (
+    Appended,
+    RecordAppend,
+    StreamRecord,
+    StreamSettings,
+    refusal_reason,
+)
+from swarm_consensus.features.event_log.protocol.segments import Contents, Origin
+from swarm_consensus.features.event_log.store.compaction import compacted_chunks, kept, newest_of
+from swarm_consensus.features.event_log.store.errors import (
+    RefusedError,
+    StreamError,
+    StreamFullError,
+)
+from swarm_consensus.features.event_log.store.files import UNFINISHED, Files
+from swarm_consensus.features.event_log.store.reading import Segment, StreamReader
+
+_FULL = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
+# Channel IDs have 16 bits.
+_CHANNELS_MAX = 60_000
+
+
+class Stream(StreamReader):
+    """
+    A writable stream on disk; not thread-safe.
+
+    :param name: stream name, stored in the files for display.
+    :param profile: MCAP profile; 'ros2' if all records are ROS messages.
+    :raises StreamFullError: the disk is full.
+    :raises StreamError: the stream is unusable; the message says why.
+    :ivar notices: problems found while opening the stream.
+    :ivar failed: why writes fail until the stream is reopened; '' if it is writable.
+    """
+
+    def __init__(
+        self, files: Files, name: str, settings: StreamSettings, profile: str = ''
+    ) -> None:
+        super().__init__(files)
+        self._name = name
+        self._profile = profile
+        self.settings = settings
+        self.notices: list[str] = []
+        self.failed = ''
+        # True if the last segment accepts no more records.
+        self._is_over = False
+        # End of all acknowledged records, used if the disk has lost the last of them.
+        self._end = 0
+        self._epoch = 1
+        self._producers = Producers()
+        try:
+            self._clean_up()
+            if self._segments:
+                self._recover()
+        except OSError as error:
+            raise self._error('it cannot be opened', error) from error
+
+    @property
+    def end(self) -> int:
+        """Return the offset that the next record will get."""
+        return max(self._end, super().end)
+
+    @property
+    def start(self) -> int:
+        """Return the offset of the oldest retained record."""
+        return super().start if self._segments else self._end
+
+    # -- opening ----------------------------------------------------------------------------------
+
+    def _clean_up(self) -> None:
+        """Remove files left over from a crash."""
+        for segment in self._leftover:
+            self._files.remove(segment.name)
+        for name in self._files.names():
+            if name.endswith(UNFINISHED):
+                self._files.remove(name)
+
+    def _recover(self) -> None:
+        """Recover the end offset and the producer state."""
+        last = self._segments[-1]
+        data = self._files.read(last.name)
+        contents = self._contents_of(last)
+        counted = segments.count_of(data)
+        if counted >= 0 and last.first + counted > contents.next:
+            # The file was closed cleanly, so this is not a torn write.
+            self._end = last.first + counted
+            self._is_over = True
+        elif contents.gaps or segments.read_origin(data) is None:
+            self._is_over = True
+        elif not contents.closed:
+            self._files.write(last.name, contents.end, END)
+            self._files.sync(last.name)
+            last.size = contents.end + len(END)
+            contents.closed = True
+            if len(data) - contents.end > len(END):
+                self.notices.append(
+                    f'stream {self._name}: a write was cut off before record {contents.next}; it '
+                    'had not been acknowledged'
+                )
+        if self._is_over:
+            self.notices.append(
+                f'stream {self._name}: {last.name} is damaged; what can be read of it is served, '
+                f'and new records begin at {self.end} in another file'
+            )
+        self._epoch = max(contents.epoch, self._origin(last).epoch) + 1
+        self._recall()
+
+    def _recall(self) -> None:
+        """Recover the last write of each producer."""
+        begin = len(self._segments) - 1
+        data = [self._files.read(self._segments[-1].name)]
+        while segments.read_origin(data[0]) is None and begin > 0:
+            begin -= 1
+            data.insert(0, self._files.read(self._segments[begin].name))
+        found = segments.read_origin(data[0])
+        self._producers = Producers(() if found is None else found[0].runs)
+        for segment, content in zip(self._segments[begin:], data, strict=True):
+            for at in self._contents_of(segment).at:
+                for run in chunks.runs_of(content, at):
+                    self._producers.note(run)
+
+    # -- writing ----------------------------------------------------------------------------------
+
+    def append(self, appends: Sequence[RecordAppend], now_ns: int) -> list[Appended]:
+        """
+        Write records atomically and durably, and return the offset of each append.
+
+        :param now_ns: Unix time in nanoseconds.
+        :raises RefusedError: the stream does not accept one of the appends; see `refusal_reason`.
+        :raises StreamFullError: the disk is full; nothing was written.
+        :raises StreamError: the disk failed. Reopen the stream and retry; an append with a producer
+            is deduplicated.
+        """
+        if self.failed:
+            raise StreamError(self.failed)
+        for each in appends:
+            reason = refusal_reason(each, self.settings)
+            if reason:
+                raise RefusedError(f'stream {self._name}: {reason}')
+        producers = self._producers.copy()
+        records: list[StreamRecord] = []
+        runs: list[ProducerRun] = []
+        results = []
+        begin = self.end
+        for each in appends:
+            offset = begin + len(records)
+            result = producers.repeated(each)
+            new = each.records[result.repeated :]
+            if not result.repeated:
+                result = Appended(offset)
+            results.append(result)
+            for place, record in enumerate(new):
+                published_ns = record.published_ns or now_ns
+                records.append(
+                    StreamRecord(
+                        *(offset + place, now_ns, published_ns, record.data),
+                        *(record.channel, record.key),
+                    )
+                )
+            if each.producer and new:
+                run = ProducerRun(each.producer, each.number + result.repeated, offset, len(new))
+                producers.note(run)
+                runs.append(run)
+        if records:
+            self._write(records, runs, now_ns)
+            self._producers = producers
+        return results
+
+    def copy(self, batch: RecordBatch, now_ns: int) -> None:
+        """
+        Durably write a batch from another robot, keeping its offsets.
+
+        :param batch: records starting at or after the end of this stream.
+        :raises StreamFullError: the disk is full; nothing was written.
+        :raises StreamError: the disk failed; the stream must be reopened.
+        """
+        if self.failed:
+            raise StreamError(self.failed)
+        for run in batch.before:
+            self._producers.note(run)
+        self.skip(batch.first)
+        self._write(batch.records, batch.runs, now_ns, (batch.first, batch.end - 1))
+        for run in batch.runs:
+            self._producers.note(run)
+
+    def skip(self, offset: int) -> None:
+        """
+        Skip all offsets below this one; the next record starts a new file.
+
+        :raises StreamFullError: there is no space to finish the last file.
+        :raises StreamError: the disk failed.
+        """
+        if offset <= self.end:
+            return
+        if self._segments and not self._is_over:
+            self._write_index()
+        self._end = offset
+        self._is_over = True
+
+    def _write(
+        self,
+        records: Sequence[StreamRecord],
+        runs: Sequence[ProducerRun],
+        now_ns: int,
+        span: tuple[int, int] | None = None,
+    ) -> None:
+        active = self._active(now_ns)
+        contents = self._contents_of(active)
+        numbers = {channel: number for number, channel in contents.channels.items()}
+        new = [each for each in dict.fromkeys([x.channel for x in records]) if each not in numbers]
+        # Do not use the count: after a rollback and an update, a channel can have two IDs.
+        unused = max(contents.channels, default=0) + 1
+        numbers.update({channel: unused + place for place, channel in enumerate(new)})
+        at = contents.end
+        data = chunks.encode(records, at, self._epoch, numbers, new, runs, span)
+        self._put(active, at, data + END)
+        chunk = chunks.chunk_at(data, 0, at)
+        assert chunk is not None
+        contents.add(chunk)
+        contents.channels.update({numbers[channel]: channel for channel in new})
+
+    def _put(self, segment: Segment, at: int, data: bytes) -> None:
+        """Durably write the end of a segment; roll back if the disk is full."""
+        try:
+            self._files.write(segment.name, at, data)
+            self._files.sync(segment.name)
+        except OSError as error:
+            if error.errno not in _FULL:
+                self.failed = str(self._error('the disk failed', error))
+                raise StreamError(self.failed) from error
+            # If the rollback also fails, the next write or open repairs the file.
+            with suppress(OSError):
+                self._files.write(segment.name, at, END)
+                self._files.sync(segment.name)
+            raise self._error('nothing was written', error) from error
+        segment.size = at + len(data)
+
+    def _error(self, what: str, error: OSError) -> StreamError:
+        kind = StreamFullError if error.errno in _FULL else StreamError
+        return kind(f'stream {self._name}: {what}: {error.strerror}')
+
+    # -- segments ---------------------------------------------------------------------------------
+
+    def _active(self, now_ns: int) -> Segment:
+        """Return the segment to write to."""
+        if self._segments and not self._is_over:
+            last = self._segments[-1]
+            contents = self._contents_of(last)
+            if (
+                contents.end < self.settings.segment_bytes
+                and len(contents.channels) < _CHANNELS_MAX
+            ):
+                return last
+        self._begin_segment()
+        self._shrink()
+        if self.settings.compacted:
+            self.compact(now_ns)
+        return self._segments[-1]
+
+    def _begin_segment(self) -> None:
+        """
+        Write the index of the last segment and start a new one.
+
+        :raises StreamFullError: the disk is full; the last segment stays active.
+        """
+        latest_ns = 0
+        if self._segments:
+            latest_ns = self._contents_of(self._segments[-1]).newest_ns
+            if not self._is_over:
+                self._write_index()
+        first = self.end
+        origin = Origin(self._epoch, first, 0, latest_ns, self._producers.runs)
+        data = segments.begin(origin, self._name, self._profile)
+        name = segments.name_of(first)
+        try:
+            self._files.create(name, data + END)
+        except OSError as error:
+            raise self._error('no new file can be begun', error) from error
+        if self._segments and self._segments[-1].first == first:
+            self._segments.pop()
+        self._segments.append(Segment(name, first, len(data) + len(END)))
+        self._contents[name] = Contents(first, len(data))
+        self._is_over = False
+
+    def _write_index(self) -> None:
+        """Write the last segment's index for other programs; records may still follow."""
+        last = self._segments[-1]
+        contents = self._contents_of(last)
+        try:
+            data = self._files.read(last.name)
+        except OSError as error:
+            raise self._error(f'{last.name} cannot be read', error) from error
+        self._put(last, contents.end, segments.index(data, contents))
+
+    def close(self) -> None:
+        """
+        Close the files; only `Stream` may open them again.
+
+        :raises StreamError: the last file's index could not be written; the file is read without
+            it.
+        """
+        try:
+            if self._segments and not self._is_over and not self.failed:
+                self._write_index()
+        finally:
+            self._files.close()
+
+    # -- retention ---------------------------------------------------------------------------------
+
+    def retain(self, now_ns: int) -> None:
+        """
+        Remove expired segments. The size limit is enforced during writes.
+
+        :raises StreamError: the disk failed.
+        """
+        age_ns = self.settings.age_max_ns
+        if not age_ns or not self._segments or self.failed:
+            return
+        oldest_ns = now_ns - age_ns
+        if 0 < self._contents_of(self._segments[-1]).newest_ns < oldest_ns:
+            self._begin_segment()
+        while len(self._segments) > 1 and self._newest(0) < oldest_ns:
+            self._remove_first()
+
+    def _shrink(self) -> None:
+        while len(self._segments) > 1 and self.size_bytes > self.settings.bytes_max:
+            self._remove_first()
+
+    def _remove_first(self) -> None:
+        segment = self._segments[0]
+        try:
+            self._files.remove(segment.name)
+        except FileNotFoundError:
+            pass  # already deleted manually
+        except OSError as error:
+            raise self._error(f'{segment.name} cannot be removed', error) from error
+        self._contents.pop(segment.name, None)
+        del self._segments[0]
+
+    def compact(self, now_ns: int) -> None:
+        """
+        Keep only the newest record of each key, if enough new data justifies a full scan.
+
+        :raises StreamFullError: there is no space for the compacted file; nothing is lost.
+        :raises StreamError: the disk failed.
+        """
+        closed = range(len(self._segments) - 1)
+        compacted = [bool(self._origin(self._segments[place]).end) for place in closed]
+        sizes = [self._segments[place].size for place in closed]
+        new = sum([size for size, done in zip(sizes, compacted, strict=True) if not done])
+        # Damage may hide newer records, and older ones must not replace them.
+        if not new or 2 * new < sum(sizes) or not all(map(self._is_whole, closed)):
+            return
+        newest: dict[str, int] = {}
+        for place in range(len(self._segments)):
+            newest |= newest_of(self._all_records(place))
+        place = 0
+        while place < len(self._segments) - 1:
+            records: list[StreamRecord] = []
+            end, size = place, 0
+            while end < len(self._segments) - 1 and size < self.settings.segment_bytes:
+                for record in kept(self._all_records(end), newest, now_ns):
+                    records.append(record)
+                    size += len(record.data)
+                end += 1
+            self._replace(place, end, records)
+            place += 1
+
+    def _is_whole(self, place: int) -> bool:
+        contents = self._contents_of(self._segments[place])
+        return contents.closed and not contents.gaps
+
+    def _replace(self, begin: int, end: int, records: list[StreamRecord]) -> None:
+        """Replace several segments with one that contains the given records."""
+        old = self._segments[begin:end]
+        behind = self._segments[end]
+        found = segments.read_origin(self._read(behind))
+        origin = Origin(
+            self._origin(old[-1]).epoch,
+            old[0].first,
+            behind.first,
+            self._origin(old[0]).latest_ns,
+            # After compaction, producers are stored here instead of with the records.
+            () if found is None else found[0].runs,
+        )
+        data = segments.begin(origin, self._name, self._profile)
+        data += b''.join(compacted_chunks(records, len(data), origin.epoch))
+        data += segments.index(data, segments.contents_of(data, origin.first, compacted=True))
+        try:
+            self._files.create(old[0].name, data)
+            for segment in old[1:]:
+                self._files.remove(segment.name)
+        except OSError as error:
+            raise self._error('it cannot be compacted', error) from error
+        for segment in old:
+            self._contents.pop(segment.name, None)
+        self._segments[begin:end] = [Segment(old[0].name, old[0].first, len(data))]

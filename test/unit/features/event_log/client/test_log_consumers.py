@@ -1,0 +1,200 @@
+"""Consumers with a name: nothing is skipped, and who lost a robot cannot say how far it is."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from collections.abc import Coroutine
+from typing import Any
+
+import pytest
+from swarm_testing.local_keys import LocalKeys
+
+from swarm_consensus.client.errors import LockLostError, RecordsGoneError, RobotNotFoundError
+from swarm_consensus.client.loops import AsyncioLoop
+from swarm_consensus.decision.types import Status
+from swarm_consensus.features.event_log.client import consumers as log_consumers
+from swarm_consensus.features.event_log.client.consumers import Consumer
+from swarm_consensus.features.event_log.client.values import LogPage, LogRecord
+from swarm_consensus.features.event_log.protocol.records import Missing, Reason
+
+ROBOTS = ('robot_1', 'robot_2', 'robot_3', 'robot_4')
+COUNT = 20
+
+
+class Logs:
+    """The streams of some robots, all alike; `start` says what is gone."""
+
+    def __init__(self, robot: str = '', start: int = 0) -> None:
+        self._robot = robot
+        self._start = start
+
+    def of(self, robot: str) -> Logs:
+        return Logs(robot, self._start)
+
+    async def read(self, stream: str, *, offset: int | None = None, wait: float = 0.0) -> LogPage:
+        first = self._start if offset is None else offset
+        if first >= COUNT:
+            await asyncio.sleep(0.01)
+        begin = max(first, self._start)
+        gone = (Missing(Reason.EXPIRED, first, begin, begin - first),) if begin > first else ()
+        records = [
+            LogRecord(number, 0, 0, f'{self._robot}/{number}'.encode(), '', '', '', '')
+            for number in range(begin, min(begin + 7, COUNT))
+        ]
+        return LogPage(Status.DECIDED, '', tuple(records), begin + len(records), COUNT, gone)
+
+
+@pytest.fixture(autouse=True)
+def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ('WAIT_S', 'PAUSE_S', 'LOOK_S'):
+        monkeypatch.setattr(log_consumers, name, 0.01)
+
+
+def consumer(keys: LocalKeys, robots: tuple[str, ...] = ROBOTS, start: int = 0) -> Consumer:
+    return Consumer(Logs(start=start), keys, AsyncioLoop(), 'orders', 'billing', robots, 0.5)
+
+
+def run(play: Coroutine[Any, Any, None]) -> None:
+    asyncio.run(asyncio.wait_for(play, 60))
+
+
+async def take(source: Consumer, count: int) -> list[str]:
+    return [(await anext(source)).data.decode() for _ in range(count)]
+
+
+def test_another_program_goes_on_where_the_name_was() -> None:
+    keys = LocalKeys()
+
+    async def play() -> None:
+        async with consumer(keys, ROBOTS[:1]) as first:
+            assert await take(first, 3) == [f'robot_1/{n}' for n in range(3)]
+            assert first.robot == 'robot_1'
+            await first.done()
+            # Not said to be done: the next one gets it again.
+            assert await take(first, 1) == ['robot_1/3']
+        async with consumer(keys, ROBOTS[:1]) as second:
+            assert await take(second, 2) == ['robot_1/3', 'robot_1/4']
+            await second.done()
+        async with consumer(keys, ROBOTS[:1], start=9) as third:
+            with pytest.raises(RecordsGoneError, match='records 5 to 8 are gone'):
+                await anext(third)
+            assert await take(third, 1) == ['robot_1/9']
+
+    run(play())
+
+
+def test_members_share_the_robots_and_each_record_is_done_once() -> None:
+    keys = LocalKeys()
+    done: Counter[str] = Counter()
+    robots: dict[str, set[str]] = {'a': set(), 'b': set()}
+
+    async def work(name: str, count: int) -> None:
+        async with consumer(keys) as source:
+            while sum(done.values()) < len(ROBOTS) * COUNT and count:
+                try:
+                    record = await asyncio.wait_for(anext(source), 0.5)
+                except TimeoutError:
+                    continue
+                done[record.data.decode()] += 1
+                robots[name].add(source.robot)
+                await source.done()
+                count -= 1
+                await asyncio.sleep(0.01)
+
+    async def play() -> None:
+        # The second leaves early; the first takes over its robots.
+        await asyncio.gather(work('a', 1000), work('b', 15))
+
+    run(play())
+    assert set(done.values()) == {1} and len(done) == len(ROBOTS) * COUNT
+    assert robots['a'] == set(ROBOTS) and len(robots['b']) >= 2
+
+
+def test_who_lost_a_robot_cannot_say_how_far_it_has_come() -> None:
+    keys = LocalKeys()
+
+    async def play() -> None:
+        late = consumer(keys, ROBOTS[:1])
+        with pytest.raises(LockLostError):
+            async with late:
+                assert await take(late, 2) == ['robot_1/0', 'robot_1/1']
+                # As if this program had been suspended: its leases end, and nobody told it.
+                keys.pass_time(10)
+                async with consumer(keys, ROBOTS[:1]) as other:
+                    assert await take(other, 1) == ['robot_1/0']
+                    await other.done()
+                    await late.done()
+        item = keys.store.get('log/billing/orders/robot_1')
+        assert item is not None and item.value == b'1'
+
+    run(play())
+
+
+def test_a_robot_that_was_taken_over_is_said_once_and_the_others_are_saved() -> None:
+    keys = LocalKeys()
+
+    async def play() -> None:
+        source = Consumer(Logs(), keys, AsyncioLoop(), 'orders', 'billing', ROBOTS[:2], 600.0)
+        async with source:
+            await take(source, 2 * COUNT)
+            await log_consumers.ConsumerPosition(
+                keys, AsyncioLoop(), 'log/billing/orders/robot_1'
+            ).take()
+            with pytest.raises(LockLostError):
+                await source.done()
+            assert keys.store.get('log/billing/orders/robot_2').value == b'%d' % COUNT
+            await source.done()
+
+    run(play())
+
+
+def test_a_copy_that_gets_no_more_is_left_when_the_robot_is_back() -> None:
+    answers = [LogPage(Status.REFUSED, log_consumers.INACTIVE)]
+
+    class Returning(Logs):
+        def of(self, robot: str) -> Logs:
+            return Returning(robot)
+
+        async def read(self, stream: str, **options: Any) -> LogPage:
+            if not self._robot:
+                return LogPage(Status.DECIDED, '')
+            return answers.pop() if answers else await super().read(stream, **options)
+
+    async def play() -> None:
+        sources = log_consumers.Sources(Returning(), 'orders', 'robot_1', [''])
+        assert await sources.read(0) == LogPage(Status.DECIDED, '')
+        assert (await sources.read(0)).records
+
+    run(play())
+
+
+def test_the_copy_is_read_where_the_robot_itself_is_gone() -> None:
+    class Survivors(Logs):
+        """All that answer are the robot that is asked, which has no copy, and robot_3."""
+
+        def of(self, robot: str) -> Logs:
+            return Survivors(robot)
+
+        async def read(
+            self, stream: str, *, offset: int | None = None, wait: float = 0.0
+        ) -> LogPage:
+            if self._robot == 'robot_2':
+                raise RobotNotFoundError('robot_2')
+            if self._robot == 'robot_3' and stream == '@robot_1/orders':
+                return await Logs('robot_1').read(stream, offset=offset)
+            if self._robot == 'robot_3' and stream == 'orders':
+                await asyncio.sleep(0.01)
+                return LogPage(Status.DECIDED, '')
+            status = Status.UNKNOWN if self._robot == 'robot_1' else Status.REFUSED
+            return LogPage(status, 'it is not here')
+
+    async def play() -> None:
+        source = Consumer(
+            Survivors(), LocalKeys(), AsyncioLoop(), 'orders', 'billing', ROBOTS[:3], 0.5
+        )
+        async with source:
+            found = [(await anext(source)).data.decode() for _ in range(10)]
+            assert found == [f'robot_1/{number}' for number in range(10)]
+
+    run(play())

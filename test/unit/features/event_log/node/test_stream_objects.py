@@ -1,0 +1,22 @@
+"""The stream `objects` has what changes in the map, and not its noise."""
+
+from __future__ import annotations
+
+import json
+
+from rclpy.serialization import serialize_message
+
+from swarm_consensus.features.event_log.node.objects import ObjectRecords
+from swarm_consensus.msg import MapObject, ObjectMap
+
+
+def test_an_object_appears_drifts_is_taken_for_another_thing_and_goes():
+    changes = ObjectRecords()
+
+    def events(*things: tuple[str, float]) -> list[str]:
+        objects = [MapObject(id='o', labels=[a], probabilities=[0.9], x=x) for a, x in things]
+        append = changes.append(serialize_message(ObjectMap(objects=objects)), 1)
+        return [json.loads(record.data)['event'] for record in append.records]
+
+    assert [events(('cup', x)) for x in (0.0, 0.3, 0.6, 0.9)] == [['appeared'], [], ['moved'], []]
+    assert [events(('jug', 0.9)), events(), events()] == [['changed'], ['gone'], []]

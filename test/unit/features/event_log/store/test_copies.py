@@ -1,0 +1,112 @@
+"""Copies of streams: from which format on there are any, and which offsets a new disk gives."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from swarm_consensus.features.event_log.protocol.holders import holders
+from swarm_consensus.features.event_log.protocol.messages import FORMAT
+from swarm_consensus.features.event_log.protocol.records import (
+    Appended,
+    Channel,
+    NewRecord,
+    RecordAppend,
+    StreamSettings,
+)
+from swarm_consensus.features.event_log.store.book import Key
+from swarm_consensus.runtime.config import SECOND, RuntimeConfig
+from swarm_consensus.simulation.event_log.robots import BOOT_RECORDS, RobotLogs
+
+ROBOTS = ('r1', 'r2', 'r3')
+OTHER = holders('r1', 'notes', 2, ROBOTS)[1]
+
+
+def swarm(format_max: int = 0) -> RobotLogs:
+    configs = [
+        RuntimeConfig(
+            swarm='zoo', robot=robot, robots=ROBOTS, policies=(), name_probe_ns=0, copies=True,
+            format_max=format_max if robot == 'r3' else 0,
+        )
+        for robot in ROBOTS
+    ]  # fmt: skip
+    logs = RobotLogs(1, configs, {'notes': 2}, StreamSettings())
+    run(logs, 10)
+    return logs
+
+
+def run(logs: RobotLogs, seconds: float) -> None:
+    logs.world.run(logs.world.now_ns + int(seconds * SECOND))
+
+
+def append(logs: RobotLogs, text: str, copies: int) -> list[Appended]:
+    """Write a record at r1; returns its acknowledgement, or nothing."""
+    told: list[Appended] = []
+    record = NewRecord(text.encode(), Channel('/notes'))
+    logs.append('r1', 'notes', RecordAppend((record,)), copies, told.append)
+    run(logs, 1)
+    return told
+
+
+def copy(logs: RobotLogs, robot: str) -> dict[int, bytes]:
+    """Return what a robot has of the stream of r1."""
+    stream = logs.logs[robot].book.opened(Key('r1', 'notes'), 0, make=False)
+    records = () if stream is None else stream.read(stream.start).records
+    return {record.offset: record.data for record in records}
+
+
+def test_copies_wait_for_the_last_robot_that_does_not_know_them() -> None:
+    logs = swarm(format_max=FORMAT - 1)
+    assert append(logs, 'a', 1) == [Appended(0)]
+    assert append(logs, 'b', 2) == []
+    assert copy(logs, OTHER) == {}
+    logs.world.configure('r3', lambda config: replace(config, format_max=0))
+    logs.world.crash('r3')
+    logs.world.start('r3')
+    run(logs, 10)
+    assert copy(logs, OTHER) == {0: b'a', 1: b'b'}
+    assert append(logs, 'c', 2) == [Appended(2)]
+
+
+def test_a_robot_with_a_new_disk_gets_its_records_back_and_goes_on_behind_them() -> None:
+    logs = swarm()
+    assert append(logs, 'a', 2) == [Appended(0)]
+    logs.world.crash('r1')
+    logs.shelves['r1'].folders.clear()
+    logs.world.start('r1')
+    run(logs, 10)
+    assert append(logs, 'b', 2) == [Appended(1)]
+    assert copy(logs, 'r1') == copy(logs, OTHER) == {0: b'a', 1: b'b'}
+
+
+def test_no_offset_is_given_twice_although_the_robot_that_has_the_copy_is_away() -> None:
+    logs = swarm()
+    assert append(logs, 'a', 2) == [Appended(0)]
+    logs.world.crash('r1')
+    logs.world.crash(OTHER)
+    logs.shelves['r1'].folders.clear()
+    logs.world.start('r1')
+    run(logs, 15)
+    (result,) = append(logs, 'b', 1)
+    assert result.offset == 2 * BOOT_RECORDS
+    logs.world.start(OTHER)
+    run(logs, 10)
+    assert copy(logs, OTHER) == {0: b'a', result.offset: b'b'}
+
+
+def test_a_copy_that_the_writer_contradicts_is_put_aside() -> None:
+    """An older copy of a disk was put back while the robot that had more was away."""
+    logs = swarm()
+    assert append(logs, 'a', 2) == [Appended(0)]
+    older = dict(logs.shelves['r1'].folders[Key('r1', 'notes')].files)
+    assert append(logs, 'b', 2) == [Appended(1)]
+    logs.world.crash('r1')
+    logs.world.crash(OTHER)
+    logs.shelves['r1'].folders[Key('r1', 'notes')].files = older
+    logs.world.start('r1')
+    run(logs, 15)
+    assert append(logs, 'other', 1) == [Appended(1)]
+    logs.world.start(OTHER)
+    run(logs, 10)
+    assert copy(logs, OTHER) == {0: b'a', 1: b'other'}
+    assert len(logs.shelves[OTHER].aside) == 1
+    assert any('has written other records' in warning for warning in logs.warnings)
