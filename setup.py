@@ -234,7 +234,7 @@ setup(
             f'sim_node = {PACKAGE}.sim.sim_node:main',
             f'gazebo_node = {PACKAGE}.sim.gazebo.gazebo_node:main',
             f'view_node = {PACKAGE}.live.view_node:main',
-            f'agent_node = {PACKAGE}.agents.agent_node:main',
+            f'agent_node = {PACKAGE}.features.agents.node:main',
             f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',
             f'velocity_gate = {PACKAGE}.features.stop.node.velocity_gate:main',
             f'swarm = {PACKAGE}.cli.main:main',

@@ -11,7 +11,7 @@ import re
 import sys
 from typing import Any, TextIO, cast
 
-from swarm_consensus.agents.texts import visible
+from swarm_consensus.features.agents.texts import visible
 
 # Control characters except bell, tab and newline, and overrides of the writing direction.
 _CONTROLS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')

@@ -9,9 +9,7 @@ import os
 import sys
 from typing import Any
 
-from swarm_consensus.agents.judge_validation import validate_judge
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
-from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
 from swarm_consensus.composition.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
@@ -23,6 +21,8 @@ from swarm_consensus.composition.node_names import (
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.topic_names import resolve_topic
+from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
+from swarm_consensus.features.agents.judge.validation import validate_judge
 from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
 from swarm_consensus.features.missions.node.action_types import action_of
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate

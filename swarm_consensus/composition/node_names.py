@@ -14,7 +14,7 @@ VELOCITY_GATE = 'velocity_gate'
 MODULES = {
     CONSENSUS_NODE: 'swarm_consensus.nodes.consensus_node',
     INFERENCE_NODE: 'swarm_consensus.nodes.inference_node',
-    AGENT_NODE: 'swarm_consensus.agents.agent_node',
+    AGENT_NODE: 'swarm_consensus.features.agents.node',
     VIEW_NODE: 'swarm_consensus.live.view_node',
     SIM_NODE: 'swarm_consensus.sim.sim_node',
     GAZEBO_NODE: 'swarm_consensus.sim.gazebo.gazebo_node',

@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import field
 
-from swarm_consensus.composition.agent_parameters import AGENT_PARAMETERS
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
-from swarm_consensus.composition.judge_parameters import JUDGE_PARAMETERS
 from swarm_consensus.composition.network_parameters import (
     KEYS_PARAMETERS,
     NETWORK_PARAMETERS,
@@ -18,6 +16,8 @@ from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.renaming import TOPIC_PARAMETERS
 from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.subject_parameters import LABELS_FILE, SUBJECT_PARAMETERS
+from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
+from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
 from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS

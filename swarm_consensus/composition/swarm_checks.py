@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 
-from swarm_consensus.composition.agent_checks import AGENT_CHECKS
 from swarm_consensus.composition.draft import (
     InferenceDraft,
     RobotDraft,
@@ -20,7 +19,6 @@ from swarm_consensus.composition.draft import (
     texts,
 )
 from swarm_consensus.composition.fused_checks import FUSED_CHECKS
-from swarm_consensus.composition.judge_checks import JUDGE_CHECKS
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.problems import Problem, did_you_mean, listed
@@ -29,6 +27,8 @@ from swarm_consensus.composition.subject_parameters import serving
 from swarm_consensus.composition.swarm_paths import expanded, missing, resolve
 from swarm_consensus.composition.value_check import format_number
 from swarm_consensus.decision.policy import quorum_of
+from swarm_consensus.features.agents.checks import AGENT_CHECKS
+from swarm_consensus.features.agents.judge.checks import JUDGE_CHECKS
 from swarm_consensus.features.agreed.checks import AGREED_CHECKS
 from swarm_consensus.features.recall.checks import MEMORY_CHECKS
 from swarm_consensus.features.stop.checks import GATE_CHECKS

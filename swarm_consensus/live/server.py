@@ -18,7 +18,6 @@ from urllib.parse import urlsplit
 from aiohttp import WSCloseCode, web
 import msgspec
 
-from swarm_consensus.agents.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.client import (
     ANY_REVISION,
     AsyncioSwarmClient,
@@ -26,6 +25,7 @@ from swarm_consensus.client import (
     Motion,
     SwarmClientError,
 )
+from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.live.access import Access
 from swarm_consensus.live.client_pool import ClientPool
 from swarm_consensus.live.listener import Listener

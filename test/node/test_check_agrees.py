@@ -18,7 +18,6 @@ from swarm_testing.onnx_models import answering_model, linear_model
 from swarm_testing.seeds import seeds
 import yaml
 
-from swarm_consensus.agents.agent_node import AgentNode
 from swarm_consensus.cli.main import main
 from swarm_consensus.composition import schema
 from swarm_consensus.composition.compose import compose
@@ -28,6 +27,7 @@ from swarm_consensus.composition.parameter_file import prepare
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.composition.topic_names import resolve_topic, validate_topic
+from swarm_consensus.features.agents.node import AgentNode
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.nodes.consensus_node import ConsensusNode

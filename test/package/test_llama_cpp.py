@@ -21,11 +21,11 @@ import pytest
 from swarm_testing.environment import without_bootstrap
 from swarm_testing.scratch_environment import run, scratch_python
 
-from swarm_consensus.agents.endpoint import Endpoint
-from swarm_consensus.agents.judge import EndpointError, Judge
-from swarm_consensus.agents.question import Case, LabelQuestion
-from swarm_consensus.agents.replies import AnswerError
-from swarm_consensus.composition.judge_endpoint import chat_url
+from swarm_consensus.features.agents.judge.endpoint import Endpoint
+from swarm_consensus.features.agents.judge.endpoint_settings import chat_url
+from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
+from swarm_consensus.features.agents.judge.question import Case, LabelQuestion
+from swarm_consensus.features.agents.judge.replies import AnswerError
 
 pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
 

@@ -1,0 +1,1 @@
+"""Language model agents; see README.md."""

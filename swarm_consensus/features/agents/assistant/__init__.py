@@ -1,0 +1,1 @@
+"""The MCP server through which an assistant reads and changes the swarm."""

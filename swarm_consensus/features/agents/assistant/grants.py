@@ -1,0 +1,59 @@
+"""Permissions from swarm.yaml: the tools an assistant may use, and on which names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarm_consensus.features.agents.texts import quoted
+from swarm_consensus.protocols.names import folded
+
+
+class Grants:
+    """
+    The changes that an assistant is allowed to make.
+
+    :param granted: names of tools, such as `stop_robots`, or `propose:target`, which also grants
+        subjects below it, such as `target/7`.
+    :param confirmed: grants in the same format that need human approval each time, even if also in
+        `granted`. They require approval for any spelling of a name, but grant only the exact one.
+    """
+
+    def __init__(self, granted: Iterable[str] = (), confirmed: Iterable[str] = ()) -> None:
+        self._confirmed = tuple(confirmed)
+        self._granted = (*granted, *self._confirmed)
+
+    def refusal(self, tool: str, name: str = '') -> str:
+        """
+        Return why a change is not granted, or '' if it is.
+
+        :param name: name of the object to change.
+        """
+        if _named(self._granted, tool, name):
+            return ''
+        what = quoted(f'{tool}:{name}' if name else tool)
+        return (
+            f'NOT GRANTED, and nothing has changed. Only a person can grant it, by '
+            f'`agents: {{grants: [{what}]}}` in swarm.yaml'
+        )
+
+    def needs_yes(self, tool: str, name: str = '') -> bool:
+        """Return whether a granted change needs human approval."""
+        path = _folded_path(name)
+        for rule in self._confirmed:
+            confirmed, _, below = rule.partition(':')
+            prefix = _folded_path(below)
+            if confirmed == tool and path[: len(prefix)] == prefix:
+                return True
+        return False
+
+
+def _folded_path(name: str) -> list[str]:
+    return [part for part in map(folded, name.split('/')) if part]
+
+
+def _named(grants: Iterable[str], tool: str, name: str) -> bool:
+    for grant in grants:
+        granted, colon, below = grant.partition(':')
+        if granted == tool and (not colon or name == below or name.startswith(f'{below}/')):
+            return True
+    return False

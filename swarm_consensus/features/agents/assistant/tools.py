@@ -1,0 +1,361 @@
+"""
+Assistant tools: each public method of `SwarmTools` is a tool, and the model reads its docstring.
+
+`server.py` checks grants before a tool is called. Untrusted text enters answers only through
+`plain` and `quoted` (`answers.py`).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from contextlib import suppress
+import time
+from typing import Any
+
+from mcp.server.mcpserver import Image
+from mcp.server.mcpserver.exceptions import ToolError
+
+from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
+from swarm_consensus.features.agents.assistant.answers import (
+    Result,
+    answered,
+    done,
+    event,
+    plain,
+    received,
+)
+from swarm_consensus.features.agents.assistant.pages import (
+    bounded,
+    cursor_at,
+    noted,
+    page,
+    position_of,
+)
+from swarm_consensus.features.agents.cameras import CameraError, cameras_of
+from swarm_consensus.features.agents.images import jpeg
+from swarm_consensus.features.agents.texts import quoted, visible
+from swarm_consensus.features.missions.client.pages import MissionPages
+from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.protocols.json_text import json_text
+
+# Time spent collecting the current decisions.
+GATHER_S = 1.0
+# Timeout for a camera image; slow cameras send one per second.
+PICTURE_S = 10.0
+
+
+class SwarmTools:
+    """
+    The tools that an assistant can use on a swarm.
+
+    :param swarm: a connected client.
+    """
+
+    def __init__(self, swarm: AsyncioSwarmClient) -> None:
+        self._swarm = swarm
+        self._cameras = cameras_of(swarm)
+
+    # -- read-only tools ---------------------------------------------------------------------------
+
+    async def swarm_status(self) -> Result:
+        """Report which robots are alive, which one leads, and whether they have a quorum."""
+        status = await answered(self._swarm.status())
+        peers = [{'robot': plain(peer.robot), 'alive': peer.alive} for peer in status.peers]
+        return {
+            'asked': plain(status.robot),
+            'has_leader': bool(status.leader),
+            'leader': plain(status.leader),
+            'can_decide': status.has_quorum,
+            'alive': plain(status.alive),
+            'voters': plain(status.voters),
+            'peers': peers,
+            'proved_to_lie': plain(status.accused),
+        }
+
+    async def read_decisions(self, subject: str = '', cursor: str = '') -> Result:
+        """
+        Read the swarm's decisions and the robots that supported them.
+
+        Args:
+            subject: what it is about, such as `sign`; empty: all decisions in force.
+            cursor: from the last answer, to read on.
+        """
+        after = position_of('decisions', cursor, '')
+        if subject:
+            reading = await answered(self._swarm.read(subject))
+            return _by_name('decisions', {x.subject: x for x in reading.decisions}, after)
+        found, left_out = await self._committed()
+        # Decisions of other levels are not in the log; the robot publishes the recent ones.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(GATHER_S):
+                async for decision in self._swarm.decisions():
+                    found[decision.subject] = decision
+        return noted(_by_name('decisions', found, after), *left_out)
+
+    async def _committed(self) -> tuple[dict[str, Decision], list[str]]:
+        """Return the newest decision of each subject in the log, and notes on what is missing."""
+        found: dict[str, Decision] = {}
+        index = 1
+        while True:
+            reading = await received(self._swarm.read_log(index, linearizable=False))
+            if not reading.status.answered:
+                return found, [f'the log cannot be read: {quoted(reading.reason)}']
+            if not reading.decisions:
+                return found, []
+            found |= {each.subject: each for each in reading.decisions}
+            index = reading.decisions[-1].index + 1
+
+    async def read_objects(self, cursor: str = '') -> Result:
+        """
+        Read the object map: each object's label, position, and the robots that saw it.
+
+        Args:
+            cursor: from the last answer, to read on.
+        """
+        after = position_of('objects', cursor, '')
+        found = await answered(self._swarm.objects())
+        objects = {each.id: each for each in found.objects}
+        return {'frame': plain(found.frame)} | _by_name('objects', objects, after)
+
+    async def read_tasks(self, ended: bool = False, cursor: str = '') -> Result:
+        """
+        Read the robots' tasks: which are open, who is assigned, and why any failed.
+
+        Args:
+            ended: also those that have ended.
+            cursor: from the last answer, to read on.
+        """
+        after = position_of('tasks', cursor, '')
+        found = await answered(self._swarm.tasks.list(ended=ended, after=after))
+        return page('tasks', ((each.task, plain(each)) for each in found.tasks), found.more)
+
+    async def read_missions(self, cursor: str = '') -> Result:
+        """
+        Read the state of the missions (multi-step procedures) and the reasons for it.
+
+        Args:
+            cursor: from the last answer, to read on.
+        """
+        pages = MissionPages(lambda first: answered(self._swarm.missions(first=first)))
+        found = await pages.read(position_of('missions', cursor, ''))
+        assert found is not None, '`answered` raises where there is no answer'
+        missions, more = found
+        return page('missions', ((each.mission, plain(each)) for each in missions), more)
+
+    async def recall(
+        self,
+        text: str = '',
+        near: str = '',
+        minutes: float = 0.0,
+        kinds: list[str] | None = None,
+        about: str = '',
+        robots: list[str] | None = None,
+        steps: list[str] | None = None,
+        within: float = 5.0,
+        latest: bool = False,
+        count: int = 10,
+        cursor: str = '',
+    ) -> Result:
+        """
+        Search all robots' memories of what they have seen, done and been told.
+
+        Args:
+            text: what to look for, in words; those in double quotes must occur; empty: the newest.
+            near: only near something of this name, or that these words describe.
+            minutes: only what happened in the last so many minutes; 0: ever.
+            kinds: only these: note, object, decision, task, mission.
+            about: only the history of the thing of this name, such as object_17.
+            robots: only what these robots remember.
+            steps: relations to follow: ["near(object_17)", "on"] is what is on the things near
+                object_17. There are on, in, near, carried_by, part_of, seen_by, same_as, under,
+                contains, carries, has_part, saw, seen_after, seen_before.
+            within: what near means, m.
+            latest: each thing once, as it was last remembered, and nothing that is gone.
+            count: most memories, up to 100.
+            cursor: from the last answer, to read on.
+        """
+        skipped = position_of('memories', cursor, 0)
+        since = time.time() - 60.0 * minutes if minutes > 0.0 else 0.0
+        answer = await answered(
+            self._swarm.memory.recall(
+                text,
+                near=near,
+                since=since,
+                kinds=kinds or (),
+                about=about,
+                robots=robots or (),
+                steps=steps or (),
+                within=within,
+                latest=latest,
+                count=count,
+            )
+        )
+        memories = [
+            (rank, plain(each) | {'seconds_ago': round(time.time() - each.time)})
+            for rank, each in enumerate(answer.memories, 1)
+        ]
+        return page('memories', memories[skipped:]) | {
+            'things': plain(answer.things),
+            'some_may_be_missing': answer.truncated,
+            'robots_that_answered': plain(sorted(answer.answered + answer.skipped)),
+            'robots_that_did_not': plain(sorted(answer.silent + answer.rejected)),
+        }
+
+    async def read_events(
+        self, stream: str = 'decisions', last: int = 20, cursor: str = ''
+    ) -> Result:
+        """
+        Read the newest events in the robot's event log.
+
+        Args:
+            stream: decisions, evidence, objects, tasks, missions, mission_steps, members, or one
+                that the swarm has of its own.
+            last: how many, up to 100.
+            cursor: from the last answer, to read older events.
+        """
+        oldest = await answered(self._swarm.log.read(stream, count_max=1))
+        first = oldest.records[0].offset if oldest.records else oldest.end
+        # The robot flushes buffered events after a read, so only a second read finds the true end.
+        newest = await answered(self._swarm.log.read(stream, new=True))
+        end = min(position_of('events', cursor, newest.end), newest.end)
+        start = max(first, end - max(1, min(last, 100)))
+        records: list[LogRecord] = []
+        while start < end:
+            read = await answered(self._swarm.log.read(stream, offset=start, count_max=end - start))
+            records = [each for each in read.records if each.offset < end]
+            if read.next >= end or not records:
+                break
+            # The page filled up before the newest record, so request fewer records.
+            start = max(start + 1, end - len(records))
+        entries = ((each.offset, event(each)) for each in reversed(records))
+        result = page('events', entries, more=start > first)
+        result['events'].reverse()
+        if result['more']:
+            # Compaction can leave a range without records.
+            result.setdefault('cursor', cursor_at('events', start))
+        gone = end - start - len(records)
+        return noted(result, f'{gone} events are no longer kept') if gone > 0 else result
+
+    async def look(self, robot: str = '', camera: str = '') -> list[str | Image]:
+        """
+        Get the current image from a robot's camera.
+
+        Args:
+            robot: its name; empty: the robot that you speak to.
+            camera: its name, where the robot has several; empty: the first.
+        """
+        try:
+            shot = await answered(self._cameras.look(robot, camera, PICTURE_S))
+            picture, (width, height) = await asyncio.to_thread(lambda: jpeg(shot.pixels()))
+        except CameraError as error:
+            raise ToolError(visible(str(error))) from None
+        except FrameError as error:
+            raise ToolError(
+                f'NO PICTURE: what the camera sends cannot be read: {quoted(str(error))}'
+            ) from None
+        told = {
+            'robot': shot.robot,
+            'camera': shot.camera,
+            'other_cameras': shot.others,
+            'width': width,
+            'height': height,
+        }
+        return [json_text(bounded(plain(told))), Image(data=picture, format='jpeg')]
+
+    # -- tools that make changes (listed in `CHANGES`) ---------------------------------------------
+
+    async def propose(self, subject: str, choice: str) -> Result:
+        """
+        Propose a value for the swarm to decide on, such as `night` for the subject `mode`.
+
+        Args:
+            subject: what is decided.
+            choice: the value that you propose.
+        """
+        return await done(self._swarm.propose(subject, choice))
+
+    async def remember(
+        self, text: str, about: str = '', kind: str = 'note', relation: str = '', target: str = ''
+    ) -> Result:
+        """
+        Store a memory on the robot.
+
+        Args:
+            text: what, in words.
+            about: name of what it is about, such as an object; may be empty.
+            kind: of memory.
+            relation: of that thing to another one: on, in, near, carried_by, part_of, seen_by.
+            target: name of the other one.
+        """
+        edges = [(relation, target)] if relation or target else []
+        await answered(self._swarm.memory.remember(text, about=about, kind=kind, relations=edges))
+        return {'status': 'the robot remembers it'}
+
+    async def add_task(
+        self,
+        task: str,
+        x: float | None = None,
+        y: float | None = None,
+        at: str = '',
+        needs: list[str] | None = None,
+        data: str = '',
+    ) -> Result:
+        """
+        Add a task at a location; the best-placed robot performs it once.
+
+        Args:
+            task: a new name for it.
+            x: of the place in the map, m.
+            y: of the place in the map, m.
+            at: id of an object, such as object_17, in place of x and y.
+            needs: what the robot must be able to do.
+            data: what else it has to know.
+        """
+        place = {'at': at} if at else {'x': x, 'y': y}
+        asked = self._swarm.tasks.add(task, **place, capabilities=needs or (), data=data)
+        return await done(asked)
+
+    async def cancel_task(self, task: str, why: str = '') -> Result:
+        """Cancel a task; it ends as soon as the assigned robots have stopped."""
+        return await done(self._swarm.tasks.cancel(task, why))
+
+    async def begin_mission(self, mission: str, name: str, given: Any = None) -> Result:
+        """
+        Start a mission.
+
+        Args:
+            mission: a new name for it.
+            name: of its code.
+            given: what its code is given, as JSON.
+        """
+        return await done(self._swarm.begin_mission(mission, name, given))
+
+    async def signal_mission(self, mission: str, signal: str, payload: Any = None) -> Result:
+        """Send a signal to a running mission."""
+        asked = self._swarm.signal_mission(mission, signal, payload)
+        return await done(asked)
+
+    async def stop_robots(self) -> Result:
+        """Stop all robots immediately. Only a person can let them move again."""
+        answer = await received(self._swarm.fleet.stop())
+        if answer.reason:
+            reason = quoted(answer.reason)
+            raise ToolError(f'NO ROBOT HAS ANSWERED, so they may still move: {reason}')
+        robots = [
+            {
+                'robot': plain(each.robot),
+                'motion': 'NOT HEARD' if each.motion is None else plain(each.motion),
+                'reason': plain(each.reason),
+            }
+            for each in answer.robots
+        ]
+        return {
+            'status': 'all robots are at rest' if answer.at_rest else 'NOT ALL ROBOTS ARE AT REST',
+            'robots': robots,
+        }
+
+
+def _by_name(name: str, values: Mapping[str, Any], after: str) -> Result:
+    """Return a page of values sorted by name, starting after the name `after`."""
+    return page(name, ((key, plain(values[key])) for key in sorted(values) if key > after))

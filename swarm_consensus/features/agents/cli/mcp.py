@@ -1,0 +1,75 @@
+"""Serve Model Context Protocol tools that read the swarm and make granted changes."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+from pathlib import Path
+import sys
+from typing import Any
+
+from swarm_consensus.cli._asking import add_robot_arguments
+from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.composition.rule_warnings import rule_warnings
+from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
+
+MISSING = 'swarm mcp needs the MCP SDK: pip install mcp~=2.4'
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument(
+        'file', type=Path, nargs='?', help='swarm.yaml with what is granted; default: only reading'
+    )
+    add_robot_arguments(parser, timeout=30.0)
+    parser.add_argument(
+        '--port', type=int, help='serve http://127.0.0.1:PORT/mcp, in place of stdin and stdout'
+    )
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    settings: dict[str, Any] = {each.name: each.default for each in AGENT_PARAMETERS}
+    if arguments.file is not None:
+        try:
+            described = load_swarm(arguments.file)
+        except SwarmFileError as error:
+            print(error, file=sys.stderr)
+            return 1
+        settings |= described.agents
+        for warning in rule_warnings(described):
+            print(warning, file=sys.stderr)
+    try:
+        from swarm_consensus.features.agents.assistant.server import make_server
+    except ModuleNotFoundError as error:
+        if error.name != 'mcp':
+            raise
+        print(MISSING, file=sys.stderr)
+        return 1
+    from swarm_consensus.client import SwarmClient
+    from swarm_consensus.features.agents.assistant.approvals import Approvals
+    from swarm_consensus.features.agents.assistant.grants import Grants
+    from swarm_consensus.features.agents.assistant.robot_link import RobotLink
+
+    where = {'namespace': arguments.namespace} if arguments.namespace else {}
+    robot = '' if arguments.namespace else arguments.robot
+
+    async def serve() -> None:
+        swarm = SwarmClient.connect(robot, **where, timeout=arguments.timeout)
+        async with RobotLink(swarm) as link:
+            grants = Grants(settings['grants'], settings['confirm'])
+            approvals = Approvals(swarm, settings['confirm_timeout'])
+            server = make_server(swarm, grants, approvals, link)
+            if arguments.port is None:
+                await server.run_stdio_async()
+            else:
+                print(f'http://127.0.0.1:{arguments.port}/mcp', flush=True)
+                await server.run_streamable_http_async(host='127.0.0.1', port=arguments.port)
+
+    try:
+        asyncio.run(serve())
+    except ValueError as error:
+        print(error, file=sys.stderr)
+        return 1
+    return 0

@@ -1,0 +1,129 @@
+"""Checks of the agent node settings in swarm.yaml."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from swarm_consensus.composition.draft import (
+    InferenceDraft,
+    Setting,
+    SubjectDraft,
+    SwarmDraft,
+    text,
+)
+from swarm_consensus.composition.problems import Problem
+from swarm_consensus.composition.subject_parameters import SUBJECT_PARAMETERS, serving
+from swarm_consensus.composition.value_check import format_number
+from swarm_consensus.features.agents.judge.endpoint_settings import (
+    chat_url,
+    request_fields,
+    variable_problem,
+)
+from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
+
+_DEFAULTS = {each.name: each.default for each in (*SUBJECT_PARAMETERS, *JUDGE_PARAMETERS)}
+
+
+def _problem(name: str, given: str) -> str:
+    """Return why a parameter is invalid, without quoting it, since it may be an API key."""
+    try:
+        if name == 'endpoint':
+            chat_url(given)
+        if name == 'request':
+            request_fields(given)
+    except ValueError as error:
+        return str(error)
+    return variable_problem(given) if name == 'key_variable' else ''
+
+
+def _endpoints_can_be_asked(draft: SwarmDraft) -> Iterator[Problem]:
+    settings = {
+        setting.path: (name, setting)
+        for robot in (*draft.robots, draft.common)
+        for node in robot.judges
+        for name in ('endpoint', 'request', 'key_variable')
+        if (setting := node.settings.get(name)) is not None
+    }
+    for name, setting in settings.values():
+        if problem := _problem(name, text(setting)):
+            yield Problem(setting.line, f'{setting.path} {problem}')
+
+
+def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
+    """Check that an answer does not expire before the next one arrives."""
+    subjects = {text(subject.name): subject for subject in draft.subjects}
+    told = set()
+    for robot in draft.robots:
+        for node in robot.judges:
+            named = node.settings.get('subject')
+            subject = subjects.get(serving(subjects, '' if named is None else text(named)))
+            if subject is None or node.path in told:
+                continue
+            period_s = _number(node.settings.get('period'), 'period')
+            limit, limit_s = _age_limit(subject)
+            if 0.0 < limit_s <= period_s:
+                told.add(node.path)
+                message = (
+                    f'{subject.name.path}.{limit} is {format_number(limit_s)} s, but {node.path} '
+                    f'judges every {format_number(period_s)} s; give it more than that and the '
+                    'time for an answer'
+                )
+                yield Problem(subject.name.line, message)
+
+
+def _age_limit(subject: SubjectDraft) -> tuple[str, float]:
+    """Return the setting that expires a subject's evidence, and its value in s (0 for never)."""
+    age_max_s = _number(subject.settings.get('evidence_age_max'), 'evidence_age_max')
+    deadline_s = _number(subject.settings.get('deadline'), 'deadline')
+    level, gossip, quorum = (
+        _DEFAULTS[name] if setting is None else setting.value
+        for name in ('level', 'gossip', 'quorum')
+        for setting in [subject.settings.get(name)]
+    )
+    # Here the deadline must be long enough for other robots to answer too.
+    together = level != 'agreed' and gossip == 'exact' and quorum != '1'
+    if together and not 0.0 < age_max_s <= deadline_s:
+        return 'deadline', deadline_s
+    return 'evidence_age_max', age_max_s
+
+
+def _number(setting: Setting | None, name: str) -> float:
+    number = _DEFAULTS[name] if setting is None else setting.value
+    assert isinstance(number, (int, float))
+    return number
+
+
+def _follows_frames(node: InferenceDraft) -> bool:
+    """Return whether a node uses a separate subject for each object that it sees."""
+    setting = node.settings.get('subject_from')
+    return setting is not None and setting.value == 'frame_id'
+
+
+def _one_model_a_subject(draft: SwarmDraft) -> Iterator[Problem]:
+    """Check that a robot has one model per subject, since only its newest belief counts."""
+    told = set()
+    for robot in draft.robots:
+        taken = {
+            text(node.settings['subject']): node.path
+            for node in robot.inference
+            if 'subject' in node.settings and not _follows_frames(node)
+        }
+        for node in robot.judges:
+            subject = node.settings.get('subject')
+            if subject is None:
+                continue
+            other = taken.setdefault(text(subject), node.path)
+            if other != node.path and subject.path not in told:
+                told.add(subject.path)
+                message = (
+                    f'{subject.path}: {other} judges "{text(subject)}" at the same robot already, '
+                    'and only the newest belief of a robot counts'
+                )
+                yield Problem(subject.line, message)
+
+
+JUDGE_CHECKS: tuple[Callable[[SwarmDraft], Iterator[Problem]], ...] = (
+    _endpoints_can_be_asked,
+    _answers_last,
+    _one_model_a_subject,
+)

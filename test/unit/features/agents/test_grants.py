@@ -1,0 +1,74 @@
+"""What an assistant may change is what swarm.yaml grants, and nothing that a text says."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import pytest
+
+from swarm_consensus.composition.problems import SwarmFileError
+from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.features.agents.assistant.grants import Grants
+
+
+@pytest.mark.parametrize(
+    ('granted', 'tool', 'name', 'allowed'),
+    [
+        ((), 'propose', 'mode', False),
+        (('propose',), 'propose', 'mode', True),
+        (('propose:mode',), 'propose', 'mode', True),
+        (('propose:mode',), 'propose', 'mode/7', True),
+        (('propose:mode',), 'propose', 'modes', False),
+        (('propose:mode',), 'propose', 'target', False),
+        (('propose:mode',), 'remember', 'mode', False),
+        (('stop_robots',), 'stop_robots', '', True),
+    ],
+)
+def test_a_grant_is_for_a_tool_and_what_it_names(
+    granted: tuple[str, ...], tool: str, name: str, allowed: bool
+) -> None:
+    refusal = Grants(granted).refusal(tool, name)
+    assert (refusal == '') is allowed
+    if refusal:
+        assert 'nothing has changed' in refusal and tool in refusal
+
+
+def test_what_a_person_has_to_confirm_is_granted_and_waits_also_if_it_is_granted_twice() -> None:
+    grants = Grants(['propose', 'remember'], ['propose:target', 'stop_robots'])
+    assert not grants.refusal('stop_robots') and grants.needs_yes('stop_robots')
+    assert grants.needs_yes('propose', 'target/7')
+    assert not grants.refusal('propose', 'mode') and not grants.needs_yes('propose', 'mode')
+
+
+@pytest.mark.parametrize('rule', ['top_speed', 'Top_Speed', ' top_speed', 'top_speed/*'])
+@pytest.mark.parametrize(
+    'name', ['top_speed', 'TOP SPEED ', 'top_speed\u200b/1', '/top-speed', '\uff54op_speed']
+)
+def test_another_spelling_does_not_get_past_confirm(rule: str, name: str) -> None:
+    grants = Grants(['propose'], [f'propose:{rule}'])
+    assert grants.needs_yes('propose', name)
+    assert not grants.needs_yes('propose', 'top_speeds')
+
+
+def test_only_the_exact_spelling_is_granted() -> None:
+    assert Grants(['propose:mode'], ['propose:speed']).refusal('propose', 'Mode')
+    assert Grants(['propose:mode'], ['propose:speed']).refusal('propose', 'Speed')
+
+
+def test_a_name_cannot_add_words_to_a_refusal() -> None:
+    assert '["propose:a\\"\\n\\u202e"]' in Grants().refusal('propose', 'a"\n\u202e')
+
+
+def grants(text: str) -> Mapping[str, object]:
+    return parse_swarm(f'swarm: a\nrobots: 2\nagents: {{{text}}}\n', '/x/swarm.yaml').agents
+
+
+def test_grants_come_from_the_file_and_slips_are_refused() -> None:
+    found = grants('grants: ["propose:mode", stop_robots], confirm: [add_task]')
+    assert found == {'grants': ['propose:mode', 'stop_robots'], 'confirm': ['add_task']}
+    with pytest.raises(SwarmFileError, match='confirm: there is no tool "add_tsk" to grant; did'):
+        grants('confirm: [add_tsk]')
+    with pytest.raises(SwarmFileError, match='no tool "stop_robot" to grant; did you mean'):
+        grants('grants: [stop_robot]')
+    with pytest.raises(SwarmFileError, match='stop_robots takes no name'):
+        grants('grants: ["stop_robots:robot_1"]')
