@@ -132,7 +132,7 @@ endif()
 
 # ros2 run finds executables in lib/<package>. Each is the same few lines around another main().
 include(cmake/install_executable.cmake)
-install_executable(inference_node ${PROJECT_NAME}.nodes.inference_node)
+install_executable(inference_node ${PROJECT_NAME}.inference.node.inference_node)
 install_executable(consensus_node ${PROJECT_NAME}.nodes.consensus_node)
 install_executable(sim_node ${PROJECT_NAME}.sim.sim_node)
 install_executable(gazebo_node ${PROJECT_NAME}.sim.gazebo.gazebo_node)

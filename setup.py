@@ -229,7 +229,7 @@ setup(
     extras_require=requirements.extras(ROS),
     entry_points={
         'console_scripts': [
-            f'inference_node = {PACKAGE}.nodes.inference_node:main',
+            f'inference_node = {PACKAGE}.inference.node.inference_node:main',
             f'consensus_node = {PACKAGE}.nodes.consensus_node:main',
             f'sim_node = {PACKAGE}.sim.sim_node:main',
             f'gazebo_node = {PACKAGE}.sim.gazebo.gazebo_node:main',

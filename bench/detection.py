@@ -34,8 +34,8 @@ def measure(model: Path) -> list[dict[str, Any]]:
     import onnxruntime
     import rclpy
 
-    from swarm_consensus.nodes.inference_node import InferenceNode
-    from swarm_consensus.nodes.inference_output import Arrival
+    from swarm_consensus.inference.node.inference_node import InferenceNode
+    from swarm_consensus.inference.node.output import Arrival
 
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = options.inter_op_num_threads = 1

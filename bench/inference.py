@@ -81,7 +81,7 @@ def added_to_the_model(model: Path, width: int, height: int) -> list[dict[str, A
     import onnxruntime
     import rclpy
 
-    from swarm_consensus.nodes.inference_node import Arrival, InferenceNode
+    from swarm_consensus.inference.node.inference_node import Arrival, InferenceNode
 
     options = onnxruntime.SessionOptions()
     options.intra_op_num_threads = options.inter_op_num_threads = 1
@@ -147,7 +147,7 @@ def sensor_to_belief(model: Path, width: int, height: int) -> list[dict[str, Any
     message = picture(width, height)
     # Of a message that does not fit into the buffers of a socket, best effort loses nearly all.
     reliability = 'best_effort' if len(message.data) < BEST_EFFORT_BYTES_MAX else 'reliable'
-    command = ['swarm_consensus.nodes.inference_node', *arguments(model, '/node')]
+    command = ['swarm_consensus.inference.node.inference_node', *arguments(model, '/node')]
     command += ['-p', f'reliability:={reliability}']
     rclpy.init()
     probe = None

@@ -80,7 +80,7 @@ def _start_inference(swarm: Robots, robot: str, model: Path) -> int:
         '-p', 'subject:=sign', '-p', f'model:={model}', '-p', 'input:=tensor',
         '-p', 'labels:=[' + ','.join(LABELS) + ']', '-p', 'input_timeout:=0.0',
     ]  # fmt: skip
-    return swarm.start('swarm_consensus.nodes.inference_node', arguments).pid
+    return swarm.start('swarm_consensus.inference.node.inference_node', arguments).pid
 
 
 def _save_model(path: Path) -> Path:

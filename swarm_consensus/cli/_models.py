@@ -8,11 +8,11 @@ import functools
 from pathlib import Path
 from typing import Any
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.node_names import INFERENCE_NODE
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.providers import CPU
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.protocols.values import value
 
 # Maximum number of nodes listed for the same model.

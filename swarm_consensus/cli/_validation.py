@@ -9,7 +9,6 @@ import os
 import sys
 from typing import Any
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.node_names import (
     AGENT_NODE,
     CONSENSUS_NODE,
@@ -28,9 +27,10 @@ from swarm_consensus.features.missions.node.action_types import action_of
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
+from swarm_consensus.inference.node.validation import validate_inference
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.nodes.consensus_settings import with_defaults
 from swarm_consensus.nodes.consensus_validation import validate_consensus
-from swarm_consensus.nodes.inference_validation import validate_inference
 from swarm_consensus.sim.settings import starts_from
 
 _VALIDATORS = {

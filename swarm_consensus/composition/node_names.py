@@ -13,7 +13,7 @@ VELOCITY_GATE = 'velocity_gate'
 # The Python module of each executable.
 MODULES = {
     CONSENSUS_NODE: 'swarm_consensus.nodes.consensus_node',
-    INFERENCE_NODE: 'swarm_consensus.nodes.inference_node',
+    INFERENCE_NODE: 'swarm_consensus.inference.node.inference_node',
     AGENT_NODE: 'swarm_consensus.features.agents.node',
     VIEW_NODE: 'swarm_consensus.live.view_node',
     SIM_NODE: 'swarm_consensus.sim.sim_node',

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.network_parameters import (
     KEYS_PARAMETERS,
     NETWORK_PARAMETERS,
@@ -22,6 +21,7 @@ from swarm_consensus.features.event_log.settings import STREAM_PARAMETERS
 from swarm_consensus.features.recall.settings import MEMORY_KIND_PARAMETERS
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.protocols.values import value
 
 ROBOTS = Parameter(

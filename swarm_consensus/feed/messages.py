@@ -15,9 +15,9 @@ from sensor_msgs.msg import CompressedImage, Image
 from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE
 from swarm_consensus.inference.compressed import decode
 from swarm_consensus.inference.detection.drawing import as_rgb
+from swarm_consensus.inference.node.image_messages import PIXELS_MAX
+from swarm_consensus.inference.node.sensors import read_image
 from swarm_consensus.inference.pixels import Pixels
-from swarm_consensus.nodes.picture_messages import PIXELS_MAX
-from swarm_consensus.nodes.sensors import read_image
 
 CAMERA_FRAME = 'camera'
 JPEG_QUALITY = 95

@@ -17,8 +17,8 @@ from swarm_consensus.feed.session import Session
 from swarm_consensus.feed.source import FeedError
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.detection.drawing import draw
+from swarm_consensus.inference.node.detector_status import summary
 from swarm_consensus.nodes.convert import stamp_to_ns
-from swarm_consensus.nodes.detector_status import summary
 from swarm_consensus.views.detectors import ERROR, StageStatus
 
 if TYPE_CHECKING:

@@ -21,8 +21,8 @@ from swarm_consensus.composition.picture_topics import camera_info_topic, places
 from swarm_consensus.feed.routes import FeedTarget, Input, resolved
 from swarm_consensus.feed.session import NODE, Session
 from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole
+from swarm_consensus.inference.node.sensors import TOPICS
 from swarm_consensus.inference.spec import InputKind
-from swarm_consensus.nodes.sensors import TOPICS
 
 # Only an inference_node that has loaded its model offers this service.
 ADOPT_MODEL = 'swarm_consensus/srv/AdoptModel'

@@ -30,9 +30,9 @@ from swarm_consensus.composition.topic_names import resolve_topic, validate_topi
 from swarm_consensus.features.agents.node import AgentNode
 from swarm_consensus.features.stop.node.velocity_gate import VelocityGateNode
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
+from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.nodes.consensus_node import ConsensusNode
 from swarm_consensus.nodes.executor import begin
-from swarm_consensus.nodes.inference_node import InferenceNode
 from swarm_consensus.nodes.managed import SUCCESS
 
 NODES = {

@@ -40,7 +40,7 @@ def picture() -> Image:
 
 def start(processes, model: Path, **parameters):
     parameters |= {'task': 'detection', 'model': str(model), 'reliability': 'best_effort'}
-    command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1']
     for name, value in parameters.items():
         command += ['-p', f'{name}:={json.dumps(value)}']

@@ -102,7 +102,7 @@ def test_an_inference_node_without_its_robot_begins_anew_with_the_network(
     processes, tmp_path, heard
 ):
     model = mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
-    command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1', '-p', 'subject:=sign', '-p', f'model:={model}']
     command += ['-p', 'labels:=[a, b, c]']
     with on_hosts(processes, Namespaces(2)) as hosts:

@@ -45,7 +45,7 @@ def start(processes: ProcessGroup, namespace: str = '/robot_1', **parameters) ->
     """Start an inference_node; it is not waited for."""
     # With `auto` it subscribes again once it knows its publishers, and may miss a frame meanwhile.
     values = {'subject': 'sign', 'labels': LABELS, 'reliability': 'best_effort'} | parameters
-    command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', f'__ns:={namespace}']
     for name, value in values.items():
         command += ['-p', f'{name}:={json.dumps(value)}']
@@ -604,7 +604,7 @@ def test_a_parameter_file_that_is_not_there_is_said_without_a_traceback(processe
         [
             sys.executable,
             '-m',
-            'swarm_consensus.nodes.inference_node',
+            'swarm_consensus.inference.node.inference_node',
             *('--ros-args', '--params-file', '/nowhere/robot.yaml'),
         ]
     )

@@ -19,9 +19,9 @@ from swarm_consensus.client.methods import ClientMethods
 from swarm_consensus.client.polling_future import PollingFuture
 from swarm_consensus.client.twins import Twin, awaited
 from swarm_consensus.features.objects.perception.errors import Problems
+from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.nodes.matched_subscription import MatchedSubscription, type_name
-from swarm_consensus.nodes.picture_messages import pixels_from_serialized
 from swarm_consensus.protocols.values import value
 
 COMPRESSED = '/compressed'

@@ -34,6 +34,7 @@ from swarm_consensus.features.agents.judge.replies import AnswerError
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import PIXELS_MAX, validate_judge
 from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.node.sensors import read_image, stamp_and_frame
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.msg import Belief
 from swarm_consensus.nodes.convert import stamp_to_ns
@@ -42,7 +43,6 @@ from swarm_consensus.nodes.inference_status import inference_status
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.sensor_subscription import SensorSubscription
-from swarm_consensus.nodes.sensors import read_image, stamp_and_frame
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.sight import seconds
 from swarm_consensus.transport.hashes import labels_hash

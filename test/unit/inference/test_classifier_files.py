@@ -12,10 +12,10 @@ from PIL import Image
 import pytest
 from swarm_testing.onnx_models import answering_model
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.pixels import pixels_of
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Color, Fit, OutputKind, Resize, spec_from
 
 IMAGE = np.random.default_rng(0).integers(0, 256, (90, 130, 3), np.uint8)

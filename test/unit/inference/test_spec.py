@@ -7,8 +7,8 @@ import math
 
 import pytest
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import _ENUMS, InputKind, Spec, spec_from
 
 PARAMETERS = {parameter.name: parameter for parameter in INFERENCE_PARAMETERS}

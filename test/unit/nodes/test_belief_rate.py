@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from swarm_consensus.inference.node import belief_rate
+from swarm_consensus.inference.node.belief_rate import FLOW_TIMEOUT_S, BeliefRate
 from swarm_consensus.msg import FlowControl
-from swarm_consensus.nodes import belief_rate
-from swarm_consensus.nodes.belief_rate import FLOW_TIMEOUT_S, BeliefRate
 
 
 class Node:

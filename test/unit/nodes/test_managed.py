@@ -18,7 +18,7 @@ def assigned(kind: type) -> set[str]:
     ('module', 'name'),
     [
         ('swarm_consensus.nodes.consensus_node', 'ConsensusNode'),
-        ('swarm_consensus.nodes.inference_node', 'InferenceNode'),
+        ('swarm_consensus.inference.node.inference_node', 'InferenceNode'),
         ('swarm_consensus.sim.sim_node', 'SimNode'),
         ('swarm_consensus.live.view_node', 'ViewNode'),
     ],

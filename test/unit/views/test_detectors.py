@@ -10,7 +10,7 @@ from rich.console import Console
 from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import Swarm
 
-from swarm_consensus.nodes import detector_status
+from swarm_consensus.inference.node import detector_status
 from swarm_consensus.views.detectors import Detectors, StageStatus
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.text import render

@@ -53,7 +53,7 @@ from swarm_consensus.features.objects.perception.locating import (
 )
 from swarm_consensus.features.objects.perception.places import Noise
 from swarm_consensus.features.objects.perception.rigid import quaternion
-from swarm_consensus.nodes.inference_validation import heights_from
+from swarm_consensus.inference.node.validation import heights_from
 from swarm_consensus.nodes.managed import ManagedNode
 from swarm_consensus.nodes.matched_subscription import MatchedSubscription
 from swarm_consensus.nodes.ordered_tasks import OrderedTasks

@@ -16,9 +16,9 @@ from swarm_consensus.features.objects.perception.transforms import TransformBuff
 from swarm_consensus.features.recall.protocol.messages import PICTURE_BYTES_MAX
 from swarm_consensus.features.recall.store.sightings import ObjectSighting
 from swarm_consensus.inference.errors import FrameError
+from swarm_consensus.inference.node.image_messages import pixels_from_serialized
 from swarm_consensus.inference.thumbnails import image_of, thumbnail
 from swarm_consensus.nodes.convert import stamp_to_ns
-from swarm_consensus.nodes.picture_messages import pixels_from_serialized
 
 # Minimum interval between buffered raw images, and the buffer size.
 APART_S, KEPT = 0.2, 8

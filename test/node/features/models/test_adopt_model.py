@@ -40,7 +40,12 @@ class Robot:
             'subject_from': 'fixed',
             'reliability': 'reliable',
         }
-        command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
+        command = [
+            sys.executable,
+            '-m',
+            'swarm_consensus.inference.node.inference_node',
+            '--ros-args',
+        ]
         command += ['-r', '__ns:=/robot_1']
         for name, given in values.items():
             command += ['-p', f'{name}:={json.dumps(given)}']

@@ -32,7 +32,6 @@ from swarm_testing.seeds import seeds
 from vision_msgs.msg import Detection3DArray
 
 from swarm_consensus.composition.consensus_parameters import CONSENSUS_PARAMETERS
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_KIND,
     ObjectPageNotification,
@@ -42,6 +41,7 @@ from swarm_consensus.features.objects.node import localization as object_localiz
 from swarm_consensus.features.objects.node import object_topics
 from swarm_consensus.features.objects.node import thumbnails as object_pictures
 from swarm_consensus.features.objects.node.place_topics import PlaceTopics
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.msg import ObjectMap
 from swarm_consensus.nodes.consensus_parts import track_topics
 from swarm_consensus.nodes.managed import ManagedNode

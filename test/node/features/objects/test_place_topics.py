@@ -25,12 +25,12 @@ from swarm_testing.seen_things import CAMERA, Thing, box_of, camera_at, cloud_of
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.features.objects.node.place_topics import PlaceTopics, settings_from
 from swarm_consensus.features.objects.perception.rigid import quaternion
 from swarm_consensus.inference.detection.detector import Detector
+from swarm_consensus.inference.node.inference_node import InferenceNode
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.nodes.consensus_parts import track_topics
-from swarm_consensus.nodes.inference_node import InferenceNode
 from swarm_consensus.nodes.managed import ManagedNode
 
 DEFAULTS = {each.name: each.default for each in INFERENCE_PARAMETERS}

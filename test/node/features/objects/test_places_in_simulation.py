@@ -52,7 +52,7 @@ LIMITS_M = {'depth': 0.05, 'ground': 0.15}
 
 def detect(processes: ProcessGroup, model: Path, places: str) -> None:
     """Start an inference_node whose `detections_3d` are on `by_<places>`."""
-    command = [sys.executable, '-m', 'swarm_consensus.nodes.inference_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
     command += ['-r', '__ns:=/robot_1', '-r', f'__node:=by_{places}']
     command += ['-r', f'detections_3d:=by_{places}']
     parameters = {

@@ -8,7 +8,7 @@ from typing import Any, Protocol
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.nodes.sensors import Sensor
+from swarm_consensus.inference.node.sensors import Sensor
 from swarm_consensus.protocols.values import value
 
 

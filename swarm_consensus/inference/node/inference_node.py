@@ -20,7 +20,6 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 
-from swarm_consensus.composition.inference_parameters import INFERENCE_PARAMETERS
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.features.models.node.adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.features.models.node.following import ModelFollowing, accuracy
@@ -34,20 +33,21 @@ from swarm_consensus.inference.errors import (
     with_model,
 )
 from swarm_consensus.inference.loading import Network, load
+from swarm_consensus.inference.node.belief_rate import BeliefRate
+from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, numbers
+from swarm_consensus.inference.node.output import Arrival, InferenceOutput, Loaded
+from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
+from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.statistics import Counters, Window
 from swarm_consensus.inference.worker import InferenceWorker
-from swarm_consensus.nodes.belief_rate import BeliefRate
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.host_addresses import AddressWatch
-from swarm_consensus.nodes.inference_diagnostics import Diagnostics, InferenceReport, numbers
-from swarm_consensus.nodes.inference_output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.nodes.inference_status import BLIND, inference_status
-from swarm_consensus.nodes.inference_validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
 from swarm_consensus.nodes.parking import YieldingFuture
 from swarm_consensus.nodes.sensor_subscription import SensorSubscription
-from swarm_consensus.nodes.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.srv import AdoptModel
 
 if TYPE_CHECKING:
@@ -185,11 +185,11 @@ class InferenceNode(ManagedNode):
         # Imported lazily: each output has its own message types, which are slow to import.
         if self._detects:
             from swarm_consensus.inference.detection.detector import Detector
-            from swarm_consensus.nodes.detection_output import DetectionOutput
+            from swarm_consensus.inference.node.detection_output import DetectionOutput
 
             assert isinstance(model, Detector)
             return DetectionOutput(self, model, self._make_places())
-        from swarm_consensus.nodes.belief_output import BeliefOutput
+        from swarm_consensus.inference.node.belief_output import BeliefOutput
 
         return BeliefOutput(self, self._robot, model.spec, self._numbers)
 

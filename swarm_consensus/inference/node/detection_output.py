@@ -18,8 +18,8 @@ from swarm_consensus.features.objects.node.perception_messages import boxes_to_s
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
 from swarm_consensus.inference.detection.drawing import draw
-from swarm_consensus.nodes.detector_status import RecentResults
-from swarm_consensus.nodes.inference_output import Arrival, Loaded
+from swarm_consensus.inference.node.detector_status import RecentResults
+from swarm_consensus.inference.node.output import Arrival, Loaded
 from swarm_consensus.nodes.managed import ManagedNode
 
 if TYPE_CHECKING:
