@@ -231,8 +231,8 @@ setup(
         'console_scripts': [
             f'inference_node = {PACKAGE}.inference.node.inference_node:main',
             f'consensus_node = {PACKAGE}.nodes.consensus_node:main',
-            f'sim_node = {PACKAGE}.sim.sim_node:main',
-            f'gazebo_node = {PACKAGE}.sim.gazebo.gazebo_node:main',
+            f'sim_node = {PACKAGE}.simulation.node.sim_node:main',
+            f'gazebo_node = {PACKAGE}.simulation.gazebo.gazebo_node:main',
             f'view_node = {PACKAGE}.live.view_node:main',
             f'agent_node = {PACKAGE}.features.agents.node:main',
             f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',

@@ -10,7 +10,7 @@ from bench.rows import row
 from swarm_consensus.demo.object_detector.scoring import score
 from swarm_consensus.demo.object_detector.train import MODEL
 from swarm_consensus.demo.object_detector.views import render
-from swarm_consensus.sim.gazebo import installation
+from swarm_consensus.simulation.gazebo import installation
 
 IMAGES, GOAL = 300, 85.0
 

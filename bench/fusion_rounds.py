@@ -9,8 +9,8 @@ of the real codec, without the headers of frames. It takes the better part of an
 The averaging mode counts rounds of `belief_resend`, the exact mode ticks, in each of which a
 message gets one hop further; the exact mode is for some hundreds of robots. On a ring or grid of a
 thousand averaging takes up to a million rounds: the protocol itself begins, until links stand and
-evidence flows, and numpy goes on with the same sums, to the last bit (simulation/fusion/flows.py).
-The plot is build/fusion_rounds.png.
+evidence flows, and numpy goes on with the same sums, to the last bit
+(test/support/swarm_testing/simulations/fusion/flows.py). The plot is build/fusion_rounds.png.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ import time
 from typing import Any
 
 import numpy as np
+from swarm_testing.simulations.fusion.experiment import ROUND_TICKS, Case, Found, average, relay
+from swarm_testing.simulations.fusion.graphs import GRAPHS, full
+from swarm_testing.simulations.fusion.radio import RadioFaults
+from swarm_testing.simulations.fusion.relays import Relays
 
 from bench.rows import row
 from swarm_consensus.decision.fusion import fuse
-from swarm_consensus.simulation.fusion.experiment import ROUND_TICKS, Case, Found, average, relay
-from swarm_consensus.simulation.fusion.graphs import GRAPHS, full
-from swarm_consensus.simulation.fusion.radio import RadioFaults
-from swarm_consensus.simulation.fusion.relays import Relays
 
 PLOT = Path('build/fusion_rounds.png')
 AVERAGED, RELAYED = (10, 100, 1000), (10, 100, 300)

@@ -24,10 +24,10 @@ import numpy as np
 from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.demo.object_detector.views import FROM_M, TO_M, Views
-from swarm_consensus.sim.gazebo import arena_sdf, floor_plan, installation, robot_model, sdf
-from swarm_consensus.sim.gazebo.bindings import Bindings
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, draw
 from swarm_consensus.simulation.embedded.model import SHAPES
+from swarm_consensus.simulation.gazebo import arena_sdf, floor_plan, installation, robot_model, sdf
+from swarm_consensus.simulation.gazebo.bindings import Bindings
 
 ROOT = Path(__file__).resolve().parents[1]
 WORLDS = ('search.sdf', 'arena', 'lawn', 'dusk', 'hall')

@@ -21,10 +21,11 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
+from swarm_testing.simulations.membership.air import Air, Radio
+
 from bench.rows import percentile, row
 from swarm_consensus.protocols.gossip.swim.config import SwimConfig
 from swarm_consensus.protocols.gossip.swim.effects import MemberEvent, News
-from swarm_consensus.simulation.membership.air import Air, Radio
 
 PLOT = Path('build/membership.png')
 ROBOTS = 100

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import sys
 
-from swarm_consensus.sim.gazebo import installation
+from swarm_consensus.simulation.gazebo import installation
 
 TOOLS = ('micromamba', 'mamba', 'conda', 'pixi')
 PACKAGES = (

@@ -4,7 +4,8 @@ Start Gazebo, ros_gz_bridge and the robots of a swarm.yaml.
     ros2 launch swarm_consensus gazebo.launch.py      # the search of `make demo-gazebo`
     ros2 launch swarm_consensus gazebo.launch.py swarm_file:=/path/to/swarm.yaml headless:=true
 
-It needs ros_gz (Gazebo Harmonic or later). swarm_consensus.sim.gazebo.plan decides what to start.
+It needs ros_gz (Gazebo Harmonic or later). swarm_consensus.simulation.gazebo.plan decides what to
+start.
 """
 
 from __future__ import annotations
@@ -21,8 +22,8 @@ from launch.launch_description_sources import get_launch_description_from_python
 
 from swarm_consensus.cli._launch import actions_of, argument, load
 from swarm_consensus.demo.gazebo_search.plan import prepare_search, prepare_tour, search_file
-from swarm_consensus.sim.gazebo import installation
-from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
+from swarm_consensus.simulation.gazebo import installation
+from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
 INHERITED = ('robots', 'robot', 'guests', 'log_level', 'respawn', 'view')
 

@@ -4,7 +4,7 @@ Start the robots of a swarm.yaml in the embedded world, on its time and its radi
     ros2 launch swarm_consensus sim.launch.py swarm_file:=/path/to/swarm.yaml
 
 It needs MuJoCo (`pip install mujoco`), and no Gazebo. Section `simulation` of the file says what
-the world is like; swarm_consensus.composition.simulated decides what is started.
+the world is like; swarm_consensus.simulation.node.simulated decides what is started.
 """
 
 from __future__ import annotations

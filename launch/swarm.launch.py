@@ -18,7 +18,7 @@ from launch_ros.substitutions import FindPackageShare
 
 from swarm_consensus.cli._launch import actions_of, argument, load
 from swarm_consensus.composition.compose import compose
-from swarm_consensus.composition.simulated import simulated
+from swarm_consensus.simulation.node.simulated import simulated
 
 
 def generate_launch_description() -> LaunchDescription:

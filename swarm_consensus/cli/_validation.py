@@ -18,7 +18,6 @@ from swarm_consensus.composition.node_names import (
     VELOCITY_GATE,
 )
 from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.topic_names import resolve_topic
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import validate_judge
@@ -31,7 +30,8 @@ from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.nodes.consensus_settings import with_defaults
 from swarm_consensus.nodes.consensus_validation import validate_consensus
-from swarm_consensus.sim.settings import starts_from
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.settings import starts_from
 
 _VALIDATORS = {
     INFERENCE_NODE: (INFERENCE_PARAMETERS, validate_inference),

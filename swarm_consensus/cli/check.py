@@ -17,10 +17,10 @@ from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.parameter_file import parameter_yaml
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.rule_warnings import custom_kinds, rule_warnings
-from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.inference.labels import abridged
+from swarm_consensus.simulation.node.simulated import simulated
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -123,10 +123,10 @@ def _refuse(arguments: argparse.Namespace, names: str, reason: str) -> None:
 
 def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
     """Load a swarm file and apply the command-line overrides."""
-    from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
     from swarm_consensus.composition.swarm_file import load_swarm
     from swarm_consensus.composition.value_check import check_value
     from swarm_consensus.nodes.robot_settings import resized
+    from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 
     swarm = load_swarm(file)
     if arguments.robots is not None:
@@ -146,10 +146,10 @@ def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
 
 def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
-    from swarm_consensus.composition.simulated import simulated, with_tasks_at_objects
     from swarm_consensus.demo.gazebo_search.plan import tour_command
-    from swarm_consensus.sim.settings import arena_from, with_defaults
     from swarm_consensus.simulation.embedded.physics import missing
+    from swarm_consensus.simulation.node.settings import arena_from, with_defaults
+    from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
 
     if arguments.file is None:
         raise ValueError('--ros starts the robots of a swarm.yaml: name it')
@@ -169,8 +169,8 @@ def _ros(arguments: argparse.Namespace) -> int:
 def _gazebo(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
     from swarm_consensus.demo.gazebo_search import plan as search
-    from swarm_consensus.sim.gazebo import installation
-    from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
+    from swarm_consensus.simulation.gazebo import installation
+    from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
     _refuse(arguments, 'ros loss split moving', 'cannot be combined with --gazebo')
     if arguments.file is None:

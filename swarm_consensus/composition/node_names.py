@@ -16,9 +16,9 @@ MODULES = {
     INFERENCE_NODE: 'swarm_consensus.inference.node.inference_node',
     AGENT_NODE: 'swarm_consensus.features.agents.node',
     VIEW_NODE: 'swarm_consensus.live.view_node',
-    SIM_NODE: 'swarm_consensus.sim.sim_node',
-    GAZEBO_NODE: 'swarm_consensus.sim.gazebo.gazebo_node',
-    GAZEBO_BRIDGE: 'swarm_consensus.sim.gazebo.gazebo_bridge',
+    SIM_NODE: 'swarm_consensus.simulation.node.sim_node',
+    GAZEBO_NODE: 'swarm_consensus.simulation.gazebo.gazebo_node',
+    GAZEBO_BRIDGE: 'swarm_consensus.simulation.gazebo.gazebo_bridge',
     NAV_WORKER: 'swarm_consensus.features.tasks.worker.nav_worker',
     VELOCITY_GATE: 'swarm_consensus.features.stop.node.velocity_gate',
 }

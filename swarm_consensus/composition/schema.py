@@ -13,7 +13,6 @@ from swarm_consensus.composition.network_parameters import (
 )
 from swarm_consensus.composition.parameter import Parameter
 from swarm_consensus.composition.renaming import TOPIC_PARAMETERS
-from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.composition.subject_parameters import LABELS_FILE, SUBJECT_PARAMETERS
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.settings import AGENT_PARAMETERS
@@ -23,6 +22,7 @@ from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_P
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.protocols.values import value
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
 
 ROBOTS = Parameter(
     'robots',

@@ -18,9 +18,9 @@ import sys
 import time
 
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient, TaskState, TaskStatus
-from swarm_consensus.sim.pilot import Map
-from swarm_consensus.sim.settings import read_arena
 from swarm_consensus.simulation.embedded.arena import Arena, rooms
+from swarm_consensus.simulation.node.pilot import Map
+from swarm_consensus.simulation.node.settings import read_arena
 
 SEARCH, VISIT = 'search/', 'visit/'
 APART_M = 2.6

@@ -27,13 +27,13 @@ from swarm_consensus.runtime.subject_events import (
     ProposeRequest,
     ProposeResponse,
 )
-from swarm_consensus.simulation.facts import InvariantBroken
-from swarm_consensus.simulation.history import History, HistoryEvent
-from swarm_consensus.simulation.invariant_checker import InvariantChecker
+from swarm_consensus.simulation.checks.facts import InvariantBroken
+from swarm_consensus.simulation.checks.history import History, HistoryEvent
+from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
+from swarm_consensus.simulation.checks.oracle import KEY
+from swarm_consensus.simulation.checks.register import UNDECIDED, Register, RegisterCallKind
 from swarm_consensus.simulation.invariants import register_of
-from swarm_consensus.simulation.oracle import KEY
 from swarm_consensus.simulation.plan import Plan
-from swarm_consensus.simulation.register import UNDECIDED, Register, RegisterCallKind
 from swarm_consensus.simulation.world import World
 
 TRIES_MAX = 4

@@ -17,7 +17,7 @@ from swarm_consensus.features.shared_state.messages import SharedRequest, Shared
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
-from swarm_consensus.simulation.facts import InvariantBroken
+from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.probe import Probe
 from swarm_consensus.simulation.world import World
 

@@ -16,9 +16,9 @@ from swarm_consensus.protocols.raft.status import Role
 from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import NameTaken, Output
+from swarm_consensus.simulation.checks.facts import InvariantBroken
+from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.clients import BUDGET_FACTOR, Clients
-from swarm_consensus.simulation.facts import InvariantBroken
-from swarm_consensus.simulation.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.nemesis import Nemesis
 from swarm_consensus.simulation.observer import Observer, Observers
 from swarm_consensus.simulation.plan import Plan, draw

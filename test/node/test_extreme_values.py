@@ -38,12 +38,12 @@ from swarm_consensus.composition.compose import compose, compose_view
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.node_names import GAZEBO_NODE
 from swarm_consensus.composition.node_spec import NodeSpec
-from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.msg import Frame, ObjectMap, Task
-from swarm_consensus.sim import settings
-from swarm_consensus.sim.gazebo import arena_sdf, bridge_config, robot_model, sdf
+from swarm_consensus.simulation.gazebo import arena_sdf, bridge_config, robot_model, sdf
+from swarm_consensus.simulation.node import settings
+from swarm_consensus.simulation.node.simulated import simulated
 from swarm_consensus.srv import AddTask
 
 pytestmark = [pytest.mark.seeds, pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))]

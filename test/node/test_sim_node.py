@@ -20,7 +20,7 @@ from swarm_testing.sim_world import start_world
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.nodes.managed import EXIT_CONFIGURATION
-from swarm_consensus.sim.gazebo.bridge_config import RAW_CLOCK, expand
+from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
 

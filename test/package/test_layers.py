@@ -187,8 +187,8 @@ def test_a_room_imports_only_what_the_design_lets_it(room: str) -> None:
         ('composition', 'import swarm_consensus.runtime.config'),
         ('views', 'from swarm_consensus.client import TaskState'),
         ('live', 'from swarm_consensus.simulation import world'),
-        ('simulation', 'from swarm_consensus.sim import world'),
-        ('nodes', 'from swarm_consensus.sim import sim_node'),
+        ('simulation', 'from swarm_consensus.simulation.node import world'),
+        ('nodes', 'from swarm_consensus.simulation.node import sim_node'),
     ],
 )
 def test_the_check_sees_an_import_that_is_not_allowed(room: str, line: str) -> None:

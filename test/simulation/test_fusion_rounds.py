@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import pytest
-
-from swarm_consensus.simulation.fusion.experiment import CUT_ROUNDS, Case, average, relay
-from swarm_consensus.simulation.fusion.graphs import GRAPHS
+from swarm_testing.simulations.fusion.experiment import CUT_ROUNDS, Case, average, relay
+from swarm_testing.simulations.fusion.graphs import GRAPHS
 
 
 @pytest.mark.parametrize('graph', sorted(GRAPHS))

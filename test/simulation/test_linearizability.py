@@ -7,8 +7,13 @@ from random import Random
 
 import pytest
 
-from swarm_consensus.simulation.linearizability import NEVER, SearchTooLong, TimedOperation, check
-from swarm_consensus.simulation.register import (
+from swarm_consensus.simulation.checks.linearizability import (
+    NEVER,
+    SearchTooLong,
+    TimedOperation,
+    check,
+)
+from swarm_consensus.simulation.checks.register import (
     UNDECIDED,
     Register,
     RegisterCall,

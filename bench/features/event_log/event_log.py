@@ -19,6 +19,7 @@ import time
 from typing import Any
 
 from mcap.writer import CompressionType, Writer
+from swarm_testing.simulations.event_log.catching_up import CatchingUp
 
 from bench.features.event_log.event_log_robots import append_rows, capture_row
 from bench.rows import percentile, row
@@ -30,7 +31,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.store.files import Folder
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.simulation.event_log.catching_up import CatchingUp
 
 ROUNDS = 5
 # Bytes of a record, how many are written together, and how many times.

@@ -11,8 +11,8 @@ from PIL import Image, ImageDraw, ImageFont
 from sensor_msgs.msg import Image as ImageMessage
 
 from swarm_consensus.client import MapObject
-from swarm_consensus.sim.gazebo import sdf
-from swarm_consensus.sim.gazebo.arena_sdf import OVERVIEW_FOV, OVERVIEW_POSE, OVERVIEW_SIZE
+from swarm_consensus.simulation.gazebo import sdf
+from swarm_consensus.simulation.gazebo.arena_sdf import OVERVIEW_FOV, OVERVIEW_POSE, OVERVIEW_SIZE
 
 FRAMES_MAX, FRAME_MS, LAST_FRAME_MS = 200, 80, 2500
 _CAMERA = sdf.transform(*OVERVIEW_POSE).inverse()

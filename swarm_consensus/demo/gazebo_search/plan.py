@@ -8,12 +8,12 @@ import sys
 
 from swarm_consensus.composition.child_process import ProcessCommand
 from swarm_consensus.composition.compose import PACKAGE
-from swarm_consensus.composition.simulated import with_tasks_at_objects
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_paths import package_share
-from swarm_consensus.sim.gazebo.installation import Gazebo
-from swarm_consensus.sim.gazebo.plan import GazeboOptions, GazeboPlan, prepare
-from swarm_consensus.sim.settings import ARENA_FILE
+from swarm_consensus.simulation.gazebo.installation import Gazebo
+from swarm_consensus.simulation.gazebo.plan import GazeboOptions, GazeboPlan, prepare
+from swarm_consensus.simulation.node.settings import ARENA_FILE
+from swarm_consensus.simulation.node.simulated import with_tasks_at_objects
 
 LIMIT_S = 240.0
 STORAGE = 'storage'

@@ -32,8 +32,8 @@ from swarm_consensus.demo.gazebo_search.plan import STORAGE
 from swarm_consensus.demo.object_tour import DISCOVERY_S, LOOK_S, Tour, described
 from swarm_consensus.demo.search.report import score_table
 from swarm_consensus.nodes.executor import make_executor, spin
-from swarm_consensus.sim.gazebo.arena_sdf import OVERVIEW_TOPIC
-from swarm_consensus.sim.settings import ARENA_FILE, read_arena
+from swarm_consensus.simulation.gazebo.arena_sdf import OVERVIEW_TOPIC
+from swarm_consensus.simulation.node.settings import ARENA_FILE, read_arena
 from swarm_consensus.storage.folder import holder_of, robot_folder
 
 # After the last task, the maps get this much simulated time to converge.

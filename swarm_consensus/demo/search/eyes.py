@@ -7,7 +7,6 @@ from pathlib import Path
 
 import numpy as np
 
-from swarm_consensus.composition.simulated import DETECTOR, SCORE_MIN
 from swarm_consensus.composition.swarm_paths import resolve
 from swarm_consensus.features.objects.perception.camera import Camera, CameraCalibration
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
@@ -22,6 +21,7 @@ from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, InputKind, ModelTask, Spec
 from swarm_consensus.simulation.embedded.model import CAMERA_AHEAD_M, CAMERA_DOWN, CAMERA_HEIGHT_M
 from swarm_consensus.simulation.embedded.physics import Physics
+from swarm_consensus.simulation.node.simulated import DETECTOR, SCORE_MIN
 
 THRESHOLDS = Thresholds(score_min=SCORE_MIN, overlap_max=0.3, detections_max=100)
 # Beyond this range the detector misclassifies too many objects.

@@ -29,11 +29,11 @@ from swarm_consensus.protocols.values import value
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Output
 from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.sim.pilot import Map
 from swarm_consensus.simulation.embedded.arena import LABELS, Arena, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.node.pilot import Map
 
 STEP_S = 0.1
 VIEWPOINTS_APART_M = 2.6

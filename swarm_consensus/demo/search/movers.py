@@ -13,9 +13,9 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.sim.pilot import Map
 from swarm_consensus.simulation.embedded.arena import APART_M, FROM_WALL_M, HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.physics import Physics
+from swarm_consensus.simulation.node.pilot import Map
 
 SPEED_MPS = 0.2
 RESTS_S = (20.0, 60.0)

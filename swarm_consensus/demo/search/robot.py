@@ -42,8 +42,8 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.runtime.events import Input, Output
 from swarm_consensus.runtime.subject_events import DecisionMade
-from swarm_consensus.sim.pilot import SPEED_MPS, Map, Pilot
 from swarm_consensus.simulation.embedded.physics import Physics
+from swarm_consensus.simulation.node.pilot import SPEED_MPS, Map, Pilot
 from swarm_consensus.transport.codec import Codec
 
 PAGES: Codec[MapPage] = Codec({1: MapPage})

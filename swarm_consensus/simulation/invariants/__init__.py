@@ -1,8 +1,8 @@
 """
 Invariants that must always hold under any fault, one per file.
 
-`simulation/invariant_checker.py` calls the rules on every event; they raise InvariantBroken. They
-observe robots from outside: sent messages, disks, and a few values from `simulation/probe.py`.
+`simulation/checks/invariant_checker.py` calls the rules on every event; they raise InvariantBroken.
+They observe robots from outside: sent messages, disks, and a few values from `simulation/probe.py`.
 Rules are never relaxed for a fault; faults that Raft cannot tolerate are not injected.
 """
 

@@ -6,7 +6,7 @@ A robot never forgets a settled outcome unless it loses its disk.
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 from swarm_consensus.simulation.probe import Probe
 

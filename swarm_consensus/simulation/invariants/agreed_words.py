@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.slots import Slot, slots
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

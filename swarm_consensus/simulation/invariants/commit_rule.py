@@ -7,7 +7,7 @@ if no overwrite happens in the run.
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

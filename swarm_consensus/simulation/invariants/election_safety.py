@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.protocols.raft.messages import Message, VoteReply
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

@@ -7,10 +7,10 @@ A refusal is final; a response with an unknown outcome guarantees nothing.
 from __future__ import annotations
 
 from swarm_consensus.protocols.raft.entry import Entry
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.oracle import Oracle
+from swarm_consensus.simulation.checks.register import Register
 from swarm_consensus.simulation.invariants.invariant import Invariant
-from swarm_consensus.simulation.oracle import Oracle
-from swarm_consensus.simulation.register import Register
 
 
 class ExactlyOnce(Invariant):

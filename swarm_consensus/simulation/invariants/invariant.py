@@ -7,7 +7,7 @@ from typing import NoReturn
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry
 from swarm_consensus.protocols.raft.messages import Message
-from swarm_consensus.simulation.facts import Facts, InvariantBroken, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, InvariantBroken, RobotFacts
 
 
 class Invariant:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.status import Role
-from swarm_consensus.simulation.facts import RobotFacts
+from swarm_consensus.simulation.checks.facts import RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.simulation.facts import RobotFacts
+from swarm_consensus.simulation.checks.facts import RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from swarm_consensus.protocols.raft.effects import Persist
 from swarm_consensus.protocols.raft.entry import Entry
-from swarm_consensus.simulation.facts import Facts, RobotFacts
+from swarm_consensus.simulation.checks.facts import Facts, RobotFacts
 from swarm_consensus.simulation.invariants.invariant import Invariant
 
 

@@ -2,7 +2,7 @@
 A linearizable read sees everything committed before it started; every read sees a valid state.
 
 This detects a stale read as soon as it is answered. At the end of the run, the black-box checker
-(simulation/linearizability.py) verifies that all responses fit one order.
+(simulation/checks/linearizability.py) verifies that all responses fit one order.
 """
 
 from __future__ import annotations
@@ -11,10 +11,10 @@ from collections.abc import Sequence
 
 from swarm_consensus.decision.types import Decision
 from swarm_consensus.runtime.subject_requests import READ_VALUE_BYTES_MAX
-from swarm_consensus.simulation.facts import Facts
+from swarm_consensus.simulation.checks.facts import Facts
+from swarm_consensus.simulation.checks.oracle import KEY, Oracle
+from swarm_consensus.simulation.checks.register import UNDECIDED, Register
 from swarm_consensus.simulation.invariants.invariant import Invariant
-from swarm_consensus.simulation.oracle import KEY, Oracle
-from swarm_consensus.simulation.register import UNDECIDED, Register
 
 
 class ReadLinearizability(Invariant):

@@ -10,7 +10,7 @@ from random import Random
 from swarm_consensus.decision.policy import Policy
 from swarm_consensus.decision.types import Decision, Level
 from swarm_consensus.runtime.robot import RobotRuntime
-from swarm_consensus.simulation.invariant_checker import InvariantChecker
+from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer, Observers
 from swarm_consensus.transport.dealing import deal

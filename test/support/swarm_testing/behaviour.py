@@ -18,9 +18,9 @@ import sys
 
 from swarm_consensus.runtime.config import SECOND
 from swarm_consensus.simulation import storm
-from swarm_consensus.simulation.allocation import storm as task_storm
 from swarm_consensus.simulation.trace import Trace
 from swarm_testing import mission_storm
+from swarm_testing.simulations.allocation import storm as task_storm
 
 # A run of tasks or missions takes as long as twenty of the log.
 SELDOM = 40

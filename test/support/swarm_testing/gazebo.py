@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from swarm_consensus.sim.gazebo import installation
+from swarm_consensus.simulation.gazebo import installation
 from swarm_testing.patience import WAIT_S
 
 

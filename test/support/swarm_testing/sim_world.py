@@ -23,7 +23,7 @@ def start_world(processes: ProcessGroup, parameters: Mapping[str, Any]) -> Proce
 
     :param parameters: of the node.
     """
-    command = [sys.executable, '-m', 'swarm_consensus.sim.sim_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.simulation.node.sim_node', '--ros-args']
     for name, value in parameters.items():
         command += ['-p', f'{name}:={json.dumps(value)}']
     return processes.start(command, 'sim_node')

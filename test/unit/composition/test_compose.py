@@ -12,9 +12,9 @@ from swarm_consensus.composition.compose import compose, compose_view
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.node_spec import NodeSpec
 from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.simulation.node.simulated import simulated
 
 SMALL = (
     'swarm: team\nrobots: [a, b]\nsubjects:\n  sign: {labels: [stop, go], settle: 10 ms}\n  mode:\n'

@@ -11,9 +11,9 @@ from swarm_consensus.composition import middleware
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.simulated import simulated, with_tasks_at_objects
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
 
 FILE = """\
 swarm: team
@@ -60,7 +60,7 @@ def test_guests_are_in_the_world_as_well() -> None:
 def test_it_becomes_a_process_of_its_own_module(tmp_path: Path) -> None:
     world, robot, _ = node_commands(simulated(read()), tmp_path)
     assert world.label == 'sim_node' and robot.label == 'a/consensus_node'
-    assert world.arguments[1:3] == ('-m', 'swarm_consensus.sim.sim_node')
+    assert world.arguments[1:3] == ('-m', 'swarm_consensus.simulation.node.sim_node')
     assert robot.arguments[1:3] == ('-m', 'swarm_consensus.nodes.consensus_node')
 
 

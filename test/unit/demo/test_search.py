@@ -30,10 +30,10 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.runtime.events import Input
-from swarm_consensus.sim.pilot import AHEAD_M, HALF_WIDTH_M, STOP_M, Map, steer
 from swarm_consensus.simulation.embedded import physics as physics_module
 from swarm_consensus.simulation.embedded.arena import Arena, draw, rooms
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Physics
+from swarm_consensus.simulation.node.pilot import AHEAD_M, HALF_WIDTH_M, STOP_M, Map, steer
 
 needs_mujoco = pytest.mark.skipif(
     bool(physics_module.missing()), reason=physics_module.missing() or 'MuJoCo is there'

@@ -19,7 +19,7 @@ def assigned(kind: type) -> set[str]:
     [
         ('swarm_consensus.nodes.consensus_node', 'ConsensusNode'),
         ('swarm_consensus.inference.node.inference_node', 'InferenceNode'),
-        ('swarm_consensus.sim.sim_node', 'SimNode'),
+        ('swarm_consensus.simulation.node.sim_node', 'SimNode'),
         ('swarm_consensus.live.view_node', 'ViewNode'),
     ],
 )

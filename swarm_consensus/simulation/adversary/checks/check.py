@@ -6,7 +6,7 @@ from typing import NoReturn
 
 from swarm_consensus.features.agreed.protocol.messages import InstanceMessage, Statement
 from swarm_consensus.protocols.values import value
-from swarm_consensus.simulation.facts import InvariantBroken
+from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 Vector = tuple[bytes | None, ...]
 

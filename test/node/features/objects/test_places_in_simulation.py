@@ -17,7 +17,6 @@ from swarm_testing.processes import ProcessGroup
 from swarm_testing.sim_world import WorldTime, start_world
 from vision_msgs.msg import Detection3DArray
 
-from swarm_consensus.composition.simulation_parameters import SIMULATION_PARAMETERS
 from swarm_consensus.features.objects.node.transform_topics import feed_transforms
 from swarm_consensus.features.objects.perception.errors import Problems
 from swarm_consensus.features.objects.perception.transforms import (
@@ -25,9 +24,10 @@ from swarm_consensus.features.objects.perception.transforms import (
     Transform,
     TransformBuffer,
 )
-from swarm_consensus.sim.settings import arena_from
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.physics import missing
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.settings import arena_from
 
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 

@@ -16,7 +16,7 @@ from swarm_consensus.client import MissionStatus, SwarmClient, TaskStatus
 from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.sim.gazebo.plan import GazeboOptions, prepare
+from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
 pytestmark = pytest.mark.alone
 

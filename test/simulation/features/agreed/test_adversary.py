@@ -33,7 +33,7 @@ from swarm_consensus.simulation.adversary.radio import RADIO
 from swarm_consensus.simulation.adversary.report import failure_text
 from swarm_consensus.simulation.adversary.styles import STYLES
 from swarm_consensus.simulation.adversary.trace import AgreementTrace
-from swarm_consensus.simulation.facts import InvariantBroken
+from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 # Of which every size, strategy and style is drawn.
 SEEDS = 400

@@ -8,9 +8,8 @@ Everything comes from the seed.
 from __future__ import annotations
 
 from swarm_testing.seeds import seeds
-
-from swarm_consensus.simulation.event_log.catching_up import CatchingUp
-from swarm_consensus.simulation.event_log.storm import run_seed
+from swarm_testing.simulations.event_log.catching_up import CatchingUp
+from swarm_testing.simulations.event_log.storm import run_seed
 
 
 @seeds(2, soak=20)

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.stops import StopStorm
 
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
-from swarm_consensus.simulation.facts import InvariantBroken
-from swarm_consensus.simulation.stops import StopStorm
+from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
 @seeds(10, soak=10)

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from random import Random
 
+from swarm_testing.simulations.fusion.graphs import Graph
+from swarm_testing.simulations.fusion.radio import Radio, RadioFaults
+
 from swarm_consensus.protocols.fusion.messages import Items, Message, RelayItem
 from swarm_consensus.protocols.fusion.relay import FOR_EVER, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
-from swarm_consensus.simulation.fusion.graphs import Graph
-from swarm_consensus.simulation.fusion.radio import Radio, RadioFaults
 
 TICK_US = 1_000
 TOPIC = 'sign'

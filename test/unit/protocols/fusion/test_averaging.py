@@ -8,12 +8,8 @@ from random import Random
 import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
-
-from swarm_consensus.protocols.fusion.averaging import UNIT, Averaging, AveragingConfig
-from swarm_consensus.protocols.fusion.messages import Hello, Shares
-from swarm_consensus.protocols.fusion.neighbours import Neighbours
-from swarm_consensus.simulation.fusion.averages import TICK_US, TOPIC, Averages
-from swarm_consensus.simulation.fusion.graphs import (
+from swarm_testing.simulations.fusion.averages import TICK_US, TOPIC, Averages
+from swarm_testing.simulations.fusion.graphs import (
     Graph,
     arbitrary,
     cut,
@@ -23,7 +19,11 @@ from swarm_consensus.simulation.fusion.graphs import (
     parts,
     ring,
 )
-from swarm_consensus.simulation.fusion.radio import RadioFaults
+from swarm_testing.simulations.fusion.radio import RadioFaults
+
+from swarm_consensus.protocols.fusion.averaging import UNIT, Averaging, AveragingConfig
+from swarm_consensus.protocols.fusion.messages import Hello, Shares
+from swarm_consensus.protocols.fusion.neighbours import Neighbours
 
 PERFECT = RadioFaults()
 ROUGH = RadioFaults(loss=0.3, repeated=0.1, delay_max=3)

@@ -7,14 +7,14 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 import pytest
+from swarm_testing.simulations.fusion.averages import Averages
+from swarm_testing.simulations.fusion.experiment import Case, average
+from swarm_testing.simulations.fusion.flows import Flows
+from swarm_testing.simulations.fusion.graphs import cut, full, grid, ring
+from swarm_testing.simulations.fusion.radio import RadioFaults
 
 from swarm_consensus.protocols.fusion.averaging import sums_of
 from swarm_consensus.protocols.fusion.messages import Shares
-from swarm_consensus.simulation.fusion.averages import Averages
-from swarm_consensus.simulation.fusion.experiment import Case, average
-from swarm_consensus.simulation.fusion.flows import Flows
-from swarm_consensus.simulation.fusion.graphs import cut, full, grid, ring
-from swarm_consensus.simulation.fusion.radio import RadioFaults
 
 SERVED = 8
 WIDTH = 4

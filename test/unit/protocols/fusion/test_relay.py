@@ -8,6 +8,8 @@ from random import Random
 import pytest
 from relay_swarm import PERFECT, TICK_US, TOPIC, RelaySwarm
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.fusion.graphs import arbitrary, cut, full, geometric, parts, ring
+from swarm_testing.simulations.fusion.radio import RadioFaults
 
 from swarm_consensus.protocols.fusion.messages import (
     DIGESTS_MAX,
@@ -19,8 +21,6 @@ from swarm_consensus.protocols.fusion.messages import (
 )
 from swarm_consensus.protocols.fusion.relay import KNOWN, REFUSED, Relay
 from swarm_consensus.protocols.fusion.relay_records import RelayConfig
-from swarm_consensus.simulation.fusion.graphs import arbitrary, cut, full, geometric, parts, ring
-from swarm_consensus.simulation.fusion.radio import RadioFaults
 
 ROUGH = RadioFaults(loss=0.3, repeated=0.1, delay_max=4)
 

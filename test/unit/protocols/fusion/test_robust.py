@@ -8,12 +8,12 @@ from random import Random
 import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.fusion.graphs import Graph, arbitrary, full, ring
 
 from swarm_consensus.protocols.fusion.messages import Estimate, Hello
 from swarm_consensus.protocols.fusion.neighbours import Neighbours
 from swarm_consensus.protocols.fusion.robust import ANCHOR, Robust, RobustConfig, trimmed
 from swarm_consensus.protocols.fusion.robustness import is_robust
-from swarm_consensus.simulation.fusion.graphs import Graph, arbitrary, full, ring
 
 TOPIC = 'sign'
 LABELS = 3

@@ -8,10 +8,10 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.fusion.graphs import Graph, arbitrary, full, ring
 
 from swarm_consensus.protocols.fusion import robustness
 from swarm_consensus.protocols.fusion.robustness import EXACT_MAX, is_robust
-from swarm_consensus.simulation.fusion.graphs import Graph, arbitrary, full, ring
 
 
 def masks(graph: Graph) -> list[int]:

@@ -5,11 +5,7 @@ from __future__ import annotations
 from random import Random
 
 from swarm_testing.seeds import seeds
-
-from swarm_consensus.protocols.fusion.messages import Hello
-from swarm_consensus.protocols.fusion.neighbours import Neighbours
-from swarm_consensus.protocols.fusion.spanner import partners
-from swarm_consensus.simulation.fusion.graphs import (
+from swarm_testing.simulations.fusion.graphs import (
     Graph,
     arbitrary,
     connected,
@@ -18,6 +14,10 @@ from swarm_consensus.simulation.fusion.graphs import (
     grid,
     ring,
 )
+
+from swarm_consensus.protocols.fusion.messages import Hello
+from swarm_consensus.protocols.fusion.neighbours import Neighbours
+from swarm_consensus.protocols.fusion.spanner import partners
 
 
 def chosen(graph: Graph, served: int = 0) -> Graph:

@@ -11,6 +11,7 @@ from random import Random
 import pytest
 from swarm_testing.local_keys import LocalKeys
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 from swarm_consensus.client.errors import RecordsGoneError, RobotNotFoundError
 from swarm_consensus.client.loops import AsyncioLoop
@@ -28,7 +29,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 from swarm_consensus.features.event_log.store.errors import RefusedError
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.features.keyvalue.client.values import KeyChange
-from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 ROBOTS = ('a', 'b', 'c')
 SECOND = 1_000_000_000

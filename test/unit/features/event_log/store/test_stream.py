@@ -13,6 +13,7 @@ from typing import Any
 from mcap.reader import make_reader
 from mcap.stream_reader import StreamReader as McapRecords
 import pytest
+from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
 
 from swarm_consensus.features.event_log.protocol.records import (
     Appended,
@@ -26,7 +27,6 @@ from swarm_consensus.features.event_log.protocol.records import (
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, RefusedError
 from swarm_consensus.features.event_log.store.files import Files
 from swarm_consensus.features.event_log.store.stream import Stream
-from swarm_consensus.simulation.event_log.fragile_folder import FragileFolder
 
 SECOND = 1_000_000_000
 NOTES = Channel('/notes', 'json')

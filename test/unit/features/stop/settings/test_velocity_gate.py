@@ -6,8 +6,8 @@ import pytest
 
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.simulation.node.simulated import simulated
 
 
 def gates(text: str) -> dict[str, dict[str, object]]:

@@ -8,9 +8,9 @@ import pytest
 
 from swarm_consensus.composition.compose import compose
 from swarm_consensus.composition.problems import SwarmFileError
-from swarm_consensus.composition.simulated import simulated
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.features.tasks.worker.works import filled, works_from
+from swarm_consensus.simulation.node.simulated import simulated
 
 PICK = 'pick=action:arm/pick:my_interfaces/action/Pick {what: $task, at: [$x, "row $order"]}'
 

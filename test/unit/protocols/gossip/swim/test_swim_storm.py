@@ -6,10 +6,10 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.simulations.membership.checks import Violation
+from swarm_testing.simulations.membership.storm import run_seed
 
 from swarm_consensus.protocols.gossip.swim import comparing, member_table, probes, swim
-from swarm_consensus.simulation.membership.checks import Violation
-from swarm_consensus.simulation.membership.storm import run_seed
 
 
 @seeds(8)

@@ -1,0 +1,211 @@
+"""
+gazebo_node: gives robots in Gazebo the clock, localization, radio and navigator of sim_node.
+
+It uses only ROS topics, so it works behind ros_gz_bridge and behind gazebo_bridge. Start it with
+`swarm sim FILE --gazebo` or gazebo.launch.py, which write the files that it reads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+import math
+from pathlib import Path
+import sys
+from typing import Any, cast
+
+from geometry_msgs.msg import TransformStamped
+from nav_msgs.msg import Odometry
+from rclpy.qos import qos_profile_sensor_data
+from rosgraph_msgs.msg import Clock
+from sensor_msgs.msg import LaserScan
+from std_msgs.msg import String
+from tf2_msgs.msg import TFMessage
+
+from swarm_consensus.composition.node_names import GAZEBO_NODE
+from swarm_consensus.composition.parameter import Parameter
+from swarm_consensus.features.objects.node.perception_messages import (
+    header_from_serialized,
+    scan_from_serialized,
+    steps_from_serialized,
+)
+from swarm_consensus.features.objects.node.transform_topics import MOVING
+from swarm_consensus.features.objects.perception.errors import PerceptionError
+from swarm_consensus.features.objects.perception.rigid import Transform, quaternion
+from swarm_consensus.nodes.executor import program
+from swarm_consensus.nodes.managed import StartError
+from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.simulation.gazebo import robot_model, sdf
+from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
+from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK
+from swarm_consensus.simulation.node import messages
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.settings import ARENA_FILE, namespaces_from, read_arena
+from swarm_consensus.simulation.node.world import Timer
+from swarm_consensus.simulation.node.world_node import CLOCK_QOS, REPORT_S, TF_STATIC_QOS, WorldNode
+
+PARAMETERS = (
+    *(replace(each, tunable=False) for each in SIMULATION_PARAMETERS),
+    Parameter('directory', '', "Directory with the floor plan and robots' models.", required=True),
+)
+# A problem is logged once it has lasted for this many reports; Gazebo takes a few seconds to start.
+REPORTS_BEFORE_LOG = 15
+
+
+class GazeboNode(WorldNode):
+    """Node that provides the world's services from the bridge's topics."""
+
+    def __init__(self) -> None:
+        super().__init__(GAZEBO_NODE)
+        self._settings = NodeParameters(self)
+        self._now_s = self._reported_s = 0.0
+        self._bad_reports = 0
+        self._bodies = GazeboBodies()
+
+    def configure(self) -> None:
+        """Read the world's files and create the entities."""
+        values = self._settings.declare(PARAMETERS)
+        directory = Path(str(values['directory']))
+        try:
+            namespaces = namespaces_from(values)
+            arena = read_arena(directory / ARENA_FILE)
+            files = {robot: sdf.read(directory / f'{robot}.sdf') for robot in namespaces}
+        except (OSError, ValueError) as error:
+            raise StartError(str(error)) from None
+        self._create_services(values, arena, namespaces)
+        self._places = {robot: start[:2] for robot, start in arena.starts.items()}
+        self._odom_frames = {messages.frame(robot, messages.ODOM): robot for robot in namespaces}
+        self._tick = Timer(cast(float, values['clock_rate']))
+        self._sensors: dict[str, Transform] = {}
+        static = TFMessage()
+        self._latched: list[tuple[Any, object]] = [(self._mounts, static)]
+        qos = qos_profile_sensor_data
+        for robot, namespace in namespaces.items():
+            model = sdf.only(files[robot], 'model')
+            for parent, child, pose in robot_model.mounts(model):
+                static.transforms.append(_static(parent, child, pose))
+                self._sensors[child] = self._sensors.get(parent, sdf.transform()).after(pose)
+            publisher = self._publisher(String, f'{namespace}/robot_description', TF_STATIC_QOS)
+            self._latched.append((publisher, String(data=robot_model.description(model))))
+            truth = f'{namespace}/{robot_model.GROUND_TRUTH}'
+            self._subscribe(Odometry, truth, partial(self._on_truth, robot), qos)
+            if self._navigation is not None:
+                on_scan = partial(self._on_scan, robot)
+                self._subscribe(LaserScan, f'{namespace}/scan', on_scan, qos, raw=True)
+        if self._map_frame:
+            self._subscribe(TFMessage, '/tf', self._on_transforms, MOVING, raw=True)
+        self._subscribe(Clock, RAW_CLOCK, self._on_clock, CLOCK_QOS)
+        self._entities.callback(self.destroy_timer, self.create_timer(REPORT_S, self._on_report))
+
+    def activate(self) -> None:
+        """Publish the static frames."""
+        for publisher, message in self._latched:
+            publisher.publish(message)
+        self._unbraked = set(self._robots)
+
+    def deactivate(self) -> None:
+        """Stop the robots: Gazebo keeps running, and its drives hold the last command."""
+        if self._navigation is not None:
+            for robot in self._robots:
+                self._navigation.brake(robot)
+
+    def _on_clock(self, message: Clock) -> None:
+        before_s, self._now_s = self._now_s, _seconds(message.clock)
+        if self._now_s < before_s:
+            self.get_logger().warning(
+                f'the world was reset at {before_s:.1f} s: the robots are back at their starts, '
+                'and keep their tasks and maps'
+            )
+            self._bodies = GazeboBodies()
+            if self._navigation is not None:
+                self._navigation.replan()
+        if self._is_active and self._tick.due(self._now_s):
+            self._advance(self._bodies, self._places.__getitem__, self._now_s)
+            self._localize()
+            if self._navigation is not None:
+                # A crashed predecessor of this node may have left the robots driving.
+                self._unbraked = {r for r in self._unbraked if not self._navigation.brake(r)}
+
+    def _on_truth(self, robot: str, message: Odometry) -> None:
+        place, turn = message.pose.pose.position, message.pose.pose.orientation
+        pose = place.x, place.y, _yaw(turn.x, turn.y, turn.z, turn.w)
+        self._places[robot] = pose[:2]
+        self._bodies.add_truth(robot, _seconds(message.header.stamp), pose)
+
+    def _on_transforms(self, data: bytes) -> None:
+        try:
+            steps = steps_from_serialized(data)
+        except PerceptionError as error:
+            self.get_logger().warning(str(error), throttle_duration_sec=10.0)
+            return
+        for step in steps:
+            robot = self._odom_frames.get(step.parent)
+            if robot and math.isfinite(sum(step.translation) + sum(step.rotation)):
+                pose = step.translation[0], step.translation[1], _yaw(*step.rotation)
+                self._bodies.add_odometry(robot, step.stamp_ns / 1e9, pose)
+
+    def _on_scan(self, robot: str, data: bytes) -> None:
+        try:
+            stamp_ns, frame = header_from_serialized(data)
+            points = scan_from_serialized(data)
+        except PerceptionError as error:
+            self.get_logger().warning(f'scan of {robot}: {error}', throttle_duration_sec=10.0)
+            return
+        if frame in self._sensors:
+            points = self._sensors[frame].apply(points)
+        self._bodies.add_scan(robot, stamp_ns / 1e9, points)
+
+    def _localize(self) -> None:
+        """Publish map -> odom, so that map -> base_link is the true pose."""
+        transforms = [
+            messages.localization(robot, messages.stamp(pair[0]), self._map_frame, *pair[1:])
+            for robot in self._places
+            if (pair := self._bodies.take_pair(robot))
+        ]
+        if transforms:
+            self._transforms.publish(TFMessage(transforms=transforms))
+
+    def _on_report(self) -> None:
+        problem = self._problem()
+        self._reported_s = self._now_s
+        self._bad_reports = self._bad_reports + 1 if problem else 0
+        if self._bad_reports == REPORTS_BEFORE_LOG:
+            self.get_logger().warning(problem)
+        self._report(self._now_s, problem)
+
+    def _problem(self) -> str:
+        if self._now_s == self._reported_s:
+            return f'{RAW_CLOCK} does not advance: Gazebo is starting, paused or unreachable'
+        for robot in self._places:
+            if not self._bodies.has_pose(robot, self._now_s):
+                return f'Gazebo reports no pose of {robot}: its model was removed or did not load'
+            if self._navigation is not None and not self._bodies.is_current(robot, self._now_s):
+                return f'no scan of {robot} arrives, so the navigator cannot drive it'
+        return ''
+
+
+def _seconds(stamp: Any) -> float:
+    return float(stamp.sec + stamp.nanosec / 1e9)
+
+
+def _yaw(x: float, y: float, z: float, w: float) -> float:
+    return math.atan2(2.0 * (w * z + x * y), 1.0 - 2.0 * (y * y + z * z))
+
+
+def _static(parent: str, child: str, pose: Transform) -> TransformStamped:
+    message = TransformStamped(child_frame_id=child)
+    message.header.frame_id = parent
+    place, turn = message.transform.translation, message.transform.rotation
+    place.x, place.y, place.z = pose.translation.tolist()
+    turn.x, turn.y, turn.z, turn.w = quaternion(pose.rotation)
+    return message
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run gazebo_node and return the exit code."""
+    return program(GazeboNode, GAZEBO_NODE, __doc__, PARAMETERS, arguments)
+
+
+if __name__ == '__main__':
+    sys.exit(main())

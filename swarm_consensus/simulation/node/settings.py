@@ -1,0 +1,101 @@
+"""The world described by the parameters of sim_node; usable without ROS."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import cast
+
+import msgspec
+
+from swarm_consensus.composition.name_rules import NameKind, name_problem
+from swarm_consensus.composition.parameter import Value
+from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
+from swarm_consensus.simulation.embedded.radio import ShadowedRadio
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+
+# Fraction of the radio range allowed between random start positions, so links survive the first
+# metres.
+CLOSE_BY = 0.75
+ARENA_FILE = 'arena.json'
+
+
+def with_defaults(given: Mapping[str, Value]) -> dict[str, Value]:
+    """Return all simulation parameters, with defaults filled in."""
+    return {**{each.name: each.default for each in SIMULATION_PARAMETERS}, **given}
+
+
+def write_arena(arena: Arena, path: Path) -> None:
+    """Save an arena for the other processes of a simulation."""
+    path.write_bytes(msgspec.json.encode(arena))
+
+
+def read_arena(path: Path) -> Arena:
+    """Load a file saved by `write_arena`."""
+    return msgspec.json.decode(path.read_bytes(), type=Arena)
+
+
+def starts_from(values: Mapping[str, Value]) -> list[Pose]:
+    """
+    Return the start poses from the parameters, or an empty list if unset.
+
+    :raises ValueError: the number of poses does not match the number of robots.
+    """
+    robots, starts = cast('list[str]', values['robots']), cast('list[float]', values['starts'])
+    if len(starts) not in (0, 3 * len(robots)):
+        raise ValueError(
+            f'starts has {len(starts)} numbers; give x, y and yaw of each of {len(robots)} robots'
+        )
+    return [(starts[n], starts[n + 1], starts[n + 2]) for n in range(0, len(starts), 3)]
+
+
+def arena_from(values: Mapping[str, Value]) -> Arena:
+    """
+    Return the world that the parameters describe.
+
+    :raises ValueError: the parameters are invalid; the message says what to change.
+    """
+    robots = cast('list[str]', values['robots'])
+    for robot in robots:
+        problem = name_problem(NameKind.ROBOT, robot, 'robots')
+        if problem:
+            raise ValueError(problem)
+    if len(set(robots)) != len(robots):
+        raise ValueError('robots: each name may be there once')
+    starts = starts_from(values)
+    range_m, wall_m = cast(float, values['radio_range']), cast(float, values['radio_wall'])
+    radio = ShadowedRadio(Arena(rooms(), (), {}), range_m, wall_m)
+
+    def close_by(here: Place, there: Place) -> bool:
+        return radio.path_m(here, there) <= CLOSE_BY * range_m
+
+    try:
+        return draw(
+            cast(int, values['seed']),
+            tuple(robots),
+            cast(int, values['objects']),
+            starts,
+            # If the radio range is within the spacing of the robots, no position is in reach.
+            in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
+        )
+    except ValueError as error:
+        raise ValueError(f'robots, objects, starts: {error}') from None
+
+
+def namespaces_from(values: Mapping[str, Value]) -> dict[str, str]:
+    """
+    Return the absolute namespace of each robot.
+
+    :raises ValueError: the namespaces are invalid; the message says what to change.
+    """
+    robots = cast('list[str]', values['robots'])
+    given = cast('list[str]', values['namespaces']) or [f'/{robot}' for robot in robots]
+    if len(given) != len(robots):
+        raise ValueError(f'namespaces has {len(given)} entries for {len(robots)} robots')
+    for namespace in given:
+        problem = name_problem(NameKind.PATH, namespace, 'namespaces')
+        if problem or not namespace.startswith('/'):
+            raise ValueError(problem or f'namespaces: "{namespace}" must begin with /')
+    if len(set(given)) != len(given):
+        raise ValueError('namespaces: two robots cannot share one')
+    return dict(zip(robots, given, strict=True))

@@ -1,0 +1,208 @@
+"""
+sim_node: the robots of a swarm in a simulated world with walls, lidars and cameras (MuJoCo).
+
+It publishes `/clock` and, in each robot's namespace, the same topics as the Gazebo bridge: `odom`,
+`scan`, `camera/image_raw`, `camera/depth/image_raw`, the `camera_info` of both, `/tf` and
+`/tf_static`; `cmd_vel` drives the robot. `/radio_links` lists the robots in radio range of each
+other. With `navigator` it also drives them to goals, like Nav2. Time is paused while the node is
+inactive.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+import functools
+import math
+import sys
+import time
+import traceback
+from typing import Any, cast
+
+from geometry_msgs.msg import Twist
+from nav_msgs.msg import Odometry
+from sensor_msgs.msg import CameraInfo, Image, LaserScan
+from tf2_msgs.msg import TFMessage
+
+from swarm_consensus.composition.parameter import Value
+from swarm_consensus.nodes.executor import program
+from swarm_consensus.nodes.managed import StartError
+from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.protocols.values import value
+from swarm_consensus.simulation.embedded.odometry import WheelOdometry
+from swarm_consensus.simulation.embedded.physics import Physics, missing
+from swarm_consensus.simulation.node import messages
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.settings import arena_from, namespaces_from
+from swarm_consensus.simulation.node.world import Timer, WorldThread
+from swarm_consensus.simulation.node.world_node import DEPTH, REPORT_S, WorldNode
+
+
+@value
+class Body:
+    """Odometry and ROS publishers of one simulated robot."""
+
+    wheels: WheelOdometry
+    odom: Any
+    scan: Any
+    image: Any
+    depth: Any
+    camera_infos: tuple[Any, Any]
+
+
+class SimNode(WorldNode):
+    """Node that simulates the world shared by all robots."""
+
+    restartable = False
+
+    def __init__(self) -> None:
+        super().__init__('sim_node')
+        self._settings = NodeParameters(
+            self, changed=self._tuned, frozen=lambda: self._world is not None
+        )
+        self._physics: Physics | None = None
+        self._world: WorldThread | None = None
+        self._bodies: dict[str, Body] = {}
+        self._schedule: dict[str, Timer] = {}
+        self._said: set[str] = set()
+        self._report_due_s = 0.0
+        values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name == 'autostart')
+        self.autostart = bool(values['autostart'])
+
+    # -- lifecycle ----------------------------------------------------------------------------
+
+    def configure(self) -> None:
+        """Read the parameters, and create the world and the ROS entities."""
+        values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name != 'autostart')
+        self._settings.warn_of_unknown()
+        problem = missing(render=float(cast(float, values['camera_rate'])) > 0.0)
+        if problem:
+            raise StartError(f'nothing can be simulated here: {problem}')
+        try:
+            arena = arena_from(values)
+            namespaces = namespaces_from(values)
+        except ValueError as error:
+            raise StartError(str(error)) from None
+        size = cast(int, values['image_width']), cast(int, values['image_height'])
+        self._physics = Physics(arena, size)
+        self._create_services(values, arena, namespaces)
+        self._schedule = {
+            name: Timer(cast(float, values[f'{name}_rate'])) for name in ('odom', 'scan', 'camera')
+        }
+        self._create_entities(namespaces)
+        self._world = WorldThread(
+            self._physics, self._pace, cast(float, values['clock_rate']), self._passed, self._failed
+        )
+
+    def _create_entities(self, namespaces: Mapping[str, str]) -> None:
+        assert self._physics is not None
+        for robot, namespace in namespaces.items():
+            self._bodies[robot] = Body(
+                WheelOdometry(*self._physics.wheels(robot)),
+                self._publisher(Odometry, f'{namespace}/odom', DEPTH),
+                self._publisher(LaserScan, f'{namespace}/scan', DEPTH),
+                self._publisher(Image, f'{namespace}/camera/image_raw', DEPTH),
+                self._publisher(Image, f'{namespace}/camera/depth/image_raw', DEPTH),
+                (
+                    self._publisher(CameraInfo, f'{namespace}/camera/camera_info', DEPTH),
+                    self._publisher(CameraInfo, f'{namespace}/camera/depth/camera_info', DEPTH),
+                ),
+            )
+            on_command = functools.partial(self._on_command, robot)
+            self._subscribe(Twist, f'{namespace}/cmd_vel', on_command, DEPTH)
+
+    def activate(self) -> None:
+        """Resume simulation time."""
+        assert self._world is not None and self._physics is not None
+        self._report_due_s = 0.0
+        at = messages.stamp(self._physics.time_s)
+        mounts = [each for robot in self._bodies for each in messages.mounts(robot, at)]
+        self._mounts.publish(TFMessage(transforms=mounts))
+        self._world.start()
+
+    def deactivate(self) -> None:
+        """Pause simulation time."""
+        if self._world is not None:
+            self._world.stop()
+
+    def release(self) -> None:
+        """Destroy the world and the ROS entities, which resets simulation time."""
+        if self._world is not None:
+            self._world.stop()
+        self._world = None
+        self._physics = None
+        self._bodies.clear()
+        super().release()
+
+    def _tuned(self, changed: Mapping[str, Value]) -> None:
+        if 'real_time_factor' in changed:
+            self._pace.factor = cast(float, changed['real_time_factor'])
+
+    # -- from ROS to the world ----------------------------------------------------------------
+
+    def _on_command(self, robot: str, command: Twist) -> None:
+        speed, turn = command.linear.x, command.angular.z
+        if not (math.isfinite(speed) and math.isfinite(turn)):
+            if robot not in self._said:
+                self._said.add(robot)
+                self.get_logger().warning(
+                    f'cmd_vel of {robot} is no finite number and is not followed (said once)'
+                )
+            return
+        if self._world is not None:
+            self._world.drive(robot, speed, turn)
+
+    # -- from the world to ROS (world thread) ------------------------------------------------------
+
+    def _passed(self) -> None:
+        """Publish the clock, then the sensor data that is due."""
+        assert self._physics is not None
+        physics, now_s = self._physics, self._physics.time_s
+        at = messages.stamp(now_s)
+        self._advance(physics, lambda robot: physics.pose(robot)[:2], now_s)
+        if self._schedule['odom'].due(now_s):
+            self._tell_odometry(physics, now_s)
+        if self._schedule['scan'].due(now_s):
+            period_s = 1.0 / cast(float, self._settings.values['scan_rate'])
+            for robot, body in self._bodies.items():
+                # Skip sensors without subscribers.
+                if body.scan.get_subscription_count():
+                    body.scan.publish(messages.scan(robot, at, physics.scan(robot), period_s))
+        if self._schedule['camera'].due(now_s):
+            for robot, body in self._bodies.items():
+                # The colour and depth images share one camera pose and lens.
+                info = messages.camera_info(robot, at, physics.picture_size, physics.focal_px)
+                for publisher in body.camera_infos:
+                    publisher.publish(info)
+                if body.image.get_subscription_count():
+                    body.image.publish(messages.image(robot, at, physics.look(robot)))
+                if body.depth.get_subscription_count():
+                    body.depth.publish(messages.depth_image(robot, at, physics.depth(robot)))
+        if time.monotonic() >= self._report_due_s:
+            self._report_due_s = time.monotonic() + REPORT_S
+            self._report(now_s)
+
+    def _tell_odometry(self, physics: Physics, now_s: float) -> None:
+        at = messages.stamp(now_s)
+        transforms = []
+        for robot, body in self._bodies.items():
+            body.wheels.update(*physics.wheels(robot), now_s)
+            body.odom.publish(messages.odometry(robot, at, body.wheels))
+            transforms.append(messages.transform(robot, at, body.wheels))
+            if self._map_frame:
+                poses = physics.pose(robot), body.wheels.pose
+                transforms.append(messages.localization(robot, at, self._map_frame, *poses))
+        self._transforms.publish(TFMessage(transforms=transforms))
+
+    def _failed(self, error: Exception) -> None:
+        self.get_logger().fatal(''.join(traceback.format_exception(error)))
+        if self.executor is not None:
+            self.executor.create_task(self.give_up, f'the world has ended: {error}')
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Run sim_node and return the exit code."""
+    return program(SimNode, 'sim_node', __doc__, SIMULATION_PARAMETERS, arguments)
+
+
+if __name__ == '__main__':
+    sys.exit(main())

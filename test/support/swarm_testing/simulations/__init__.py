@@ -1,0 +1,1 @@
+"""Seeded simulations that only tests and benchmarks use."""

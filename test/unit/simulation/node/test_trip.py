@@ -1,0 +1,76 @@
+"""A simulated robot gets to places around walls and objects, or says why not."""
+
+from __future__ import annotations
+
+import math
+
+import pytest
+
+from swarm_consensus.simulation.embedded.arena import Arena, Thing, rooms
+from swarm_consensus.simulation.embedded.physics import Physics, missing
+from swarm_consensus.simulation.node.pilot import Map, Pose
+from swarm_consensus.simulation.node.trip import BESIDE_M, PATIENCE_S, REACHED_M, REACHED_RAD, Trip
+
+pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
+CRATE = Thing('crate', 2.0, 2.5, 0.0, (1.0, 0.0, 0.0))
+ARENA = Arena(rooms(), (CRATE,), {'a': (1.0, 1.0, 0.0)})
+
+
+def drive(place: Pose) -> tuple[Trip, Pose]:
+    """Drive there, for two minutes at most."""
+    with Physics(ARENA) as physics:
+        trip = Trip(Map(ARENA), place, physics.time_s)
+        while trip.outcome is None and physics.time_s < 120.0:
+            scan = physics.scan('a')
+            physics.drive('a', *trip.drive(physics.pose('a'), scan, physics.time_s))
+            physics.run(0.1)
+        return trip, physics.pose('a')
+
+
+def test_it_gets_to_another_room_and_looks_where_it_is_to() -> None:
+    trip, (x_m, y_m, yaw) = drive((8.5, 6.5, 1.0))
+    assert trip.outcome == ''
+    assert math.dist((x_m, y_m), (8.5, 6.5)) < REACHED_M + 0.05
+    assert abs(yaw - 1.0) < REACHED_RAD + 0.1
+
+
+def test_what_stands_on_the_place_is_reached_from_beside_it() -> None:
+    trip, (x_m, y_m, _) = drive((CRATE.x_m, CRATE.y_m, 0.0))
+    assert trip.outcome == ''
+    assert math.dist((x_m, y_m), (CRATE.x_m, CRATE.y_m)) < BESIDE_M + 0.05
+
+
+@pytest.mark.parametrize(
+    ('start', 'thing', 'goal'),
+    [
+        # Between a crate and a robot that waits.
+        ((6.49, 5.01, -1.9), (6.75, 3.32), (6.3, 0.9)),
+        # Between a ball and a wall: from either side the other way seems to be free.
+        ((6.58, 6.97, 2.87), (6.6, 6.42), (3.7, 6.9)),
+    ],
+)
+def test_a_gap_that_is_too_narrow_is_gone_around(
+    start: Pose, thing: tuple[float, float], goal: tuple[float, float]
+) -> None:
+    things = (Thing('ball', *thing, 0.0, (1.0, 0.0, 0.0)),)
+    arena = Arena(rooms(), things, {'a': start, 'waits': (6.02, 3.65, 2.0)})
+    with Physics(arena) as physics:
+        trip = Trip(Map(arena), (*goal, 0.0), physics.time_s)
+        while trip.outcome is None:
+            scan = physics.scan('a')
+            physics.drive('a', *trip.drive(physics.pose('a'), scan, physics.time_s))
+            physics.run(0.1)
+        assert trip.outcome == ''
+        assert physics.time_s < 25.0
+
+
+def test_what_cannot_be_reached_is_said() -> None:
+    trip, _ = drive((10.5, 4.0, 0.0))
+    assert trip.outcome == 'the place 10.50, 4.00 is outside the map'
+    # Something holds the robot.
+    stuck = Trip(Map(ARENA), (8.5, 6.5, 0.0), 0.0)
+    with Physics(ARENA) as physics:
+        scan = physics.scan('a')
+    for second in range(round(PATIENCE_S) + 2):
+        stuck.drive((1.0, 1.0, 0.0), scan, float(second))
+    assert stuck.outcome == 'the robot has got no nearer for 20 s'
