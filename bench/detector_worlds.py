@@ -5,11 +5,12 @@ from __future__ import annotations
 import sys
 from typing import Any
 
+from detector_training.scoring import score
+from detector_training.train import MODEL
+from detector_training.views import render
+
 from bench import gazebo_views
 from bench.rows import row
-from swarm_consensus.demo.object_detector.scoring import score
-from swarm_consensus.demo.object_detector.train import MODEL
-from swarm_consensus.demo.object_detector.views import render
 from swarm_consensus.simulation.gazebo import installation
 
 IMAGES, GOAL = 300, 85.0

@@ -16,7 +16,7 @@ import sys
 from typing import Any
 
 from bench.rows import row
-from swarm_consensus.demo.search.mission import Search, SearchOptions, SearchScore
+from swarm_consensus.examples.demo.search.mission import Search, SearchOptions, SearchScore
 
 SEEDS = (1, 2, 3, 4)
 OBJECTS, MOVING = 8, 3

@@ -21,7 +21,11 @@ from launch.actions import DeclareLaunchArgument, LogInfo, OpaqueFunction
 from launch.launch_description_sources import get_launch_description_from_python_launch_file
 
 from swarm_consensus.cli._launch import actions_of, argument, load
-from swarm_consensus.demo.gazebo_search.plan import prepare_search, prepare_tour, search_file
+from swarm_consensus.examples.demo.gazebo_search.plan import (
+    prepare_search,
+    prepare_tour,
+    search_file,
+)
 from swarm_consensus.simulation.gazebo import installation
 from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 

@@ -44,9 +44,9 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     from rich.console import Console
 
-    from swarm_consensus.demo.display import Display
-    from swarm_consensus.demo.report import plot, table
-    from swarm_consensus.demo.show import DemoOptions, perform
+    from swarm_consensus.examples.demo.display import Display
+    from swarm_consensus.examples.demo.report import plot, table
+    from swarm_consensus.examples.demo.show import DemoOptions, perform
 
     # Turn SIGTERM into SystemExit, so that the context managers stop the child processes.
     before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

@@ -146,7 +146,7 @@ def _swarm(arguments: argparse.Namespace, file: str | Path) -> Swarm:
 
 def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
-    from swarm_consensus.demo.gazebo_search.plan import tour_command
+    from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
     from swarm_consensus.simulation.embedded.physics import missing
     from swarm_consensus.simulation.node.settings import arena_from, with_defaults
     from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
@@ -168,7 +168,7 @@ def _ros(arguments: argparse.Namespace) -> int:
 
 def _gazebo(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
-    from swarm_consensus.demo.gazebo_search import plan as search
+    from swarm_consensus.examples.demo.gazebo_search import plan as search
     from swarm_consensus.simulation.gazebo import installation
     from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
 
@@ -199,8 +199,8 @@ def _search(arguments: argparse.Namespace) -> int:
         return 2
     from rich.console import Console
 
-    from swarm_consensus.demo.search import report
-    from swarm_consensus.demo.search.mission import Search, SearchOptions
+    from swarm_consensus.examples.demo.search import report
+    from swarm_consensus.examples.demo.search.mission import Search, SearchOptions
 
     options = SearchOptions(
         robots=5 if arguments.robots is None else arguments.robots,

@@ -22,9 +22,9 @@ from bench.features.recall.recall import MODEL
 from bench.features.recall.recall_questions import KINDS, Ask, TrueThing, questions
 from bench.features.recall.recall_robots import RememberingRobots
 from bench.rows import row
-from swarm_consensus.demo.search.eyes import RANGE_M
-from swarm_consensus.demo.search.mission import STEP_S, Search, SearchOptions
-from swarm_consensus.demo.search.robot import LOOK_S
+from swarm_consensus.examples.demo.search.eyes import RANGE_M
+from swarm_consensus.examples.demo.search.mission import STEP_S, Search, SearchOptions
+from swarm_consensus.examples.demo.search.robot import LOOK_S
 from swarm_consensus.features.objects.node.object_topics import REMEMBER_S
 from swarm_consensus.features.objects.node.sightings import sightings_of
 from swarm_consensus.features.recall.store.database import MemoryStore

@@ -9,9 +9,9 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from swarm_consensus.demo.score import share
-from swarm_consensus.demo.show import Moment
-from swarm_consensus.demo.views import view_of
+from swarm_consensus.examples.demo.score import share
+from swarm_consensus.examples.demo.show import Moment
+from swarm_consensus.examples.demo.views import view_of
 
 LINES_EVERY = 20  # signs per line without a terminal
 

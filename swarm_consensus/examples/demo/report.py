@@ -7,9 +7,9 @@ from pathlib import Path
 import numpy as np
 from rich.table import Table
 
-from swarm_consensus.demo.score import share, wilson
-from swarm_consensus.demo.show import DemoOutcome
-from swarm_consensus.demo.views import view_of
+from swarm_consensus.examples.demo.score import share, wilson
+from swarm_consensus.examples.demo.show import DemoOutcome
+from swarm_consensus.examples.demo.views import view_of
 
 
 def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:

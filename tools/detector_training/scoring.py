@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.demo.object_detector.views import IGNORED, NOTHING, Views
+from detector_training.views import IGNORED, NOTHING, Views
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS

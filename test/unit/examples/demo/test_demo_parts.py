@@ -11,12 +11,25 @@ import pytest
 from rich.console import Console
 
 from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.demo.digits import LABELS, TrainedModel, train
-from swarm_consensus.demo.display import line, picture
-from swarm_consensus.demo.report import plot, rows
-from swarm_consensus.demo.score import Sign, SignScore, fuse_centrally, guess, share, wilson
-from swarm_consensus.demo.show import DemoOptions, DemoOutcome, Moment, keep_showing, swarm_yaml
-from swarm_consensus.demo.views import ROBOT_VIEWS, SIDE, look, scene_of, view_of
+from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
+from swarm_consensus.examples.demo.display import line, picture
+from swarm_consensus.examples.demo.report import plot, rows
+from swarm_consensus.examples.demo.score import (
+    Sign,
+    SignScore,
+    fuse_centrally,
+    guess,
+    share,
+    wilson,
+)
+from swarm_consensus.examples.demo.show import (
+    DemoOptions,
+    DemoOutcome,
+    Moment,
+    keep_showing,
+    swarm_yaml,
+)
+from swarm_consensus.examples.demo.views import ROBOT_VIEWS, SIDE, look, scene_of, view_of
 
 
 def signs() -> SignScore:

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.decision.policy import Policies
-from swarm_consensus.demo.search.eyes import Eyes, load_detector
-from swarm_consensus.demo.search.movers import Movers
-from swarm_consensus.demo.search.robot import DETECTED, SearchRobot
+from swarm_consensus.examples.demo.search.eyes import Eyes, load_detector
+from swarm_consensus.examples.demo.search.movers import Movers
+from swarm_consensus.examples.demo.search.robot import DETECTED, SearchRobot
 from swarm_consensus.features.objects.node.convert import object_name
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections

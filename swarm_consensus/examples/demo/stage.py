@@ -19,7 +19,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import Image as ImageMessage
 
 from swarm_consensus.decision.types import Decision, Status
-from swarm_consensus.demo.views import Image
+from swarm_consensus.examples.demo.views import Image
 from swarm_consensus.msg import Belief, SwarmStatus
 from swarm_consensus.msg import Decision as DecisionMessage
 from swarm_consensus.nodes.convert import decision_from_message

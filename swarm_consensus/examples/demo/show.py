@@ -24,10 +24,10 @@ from swarm_consensus.composition.node_commands import node_commands
 from swarm_consensus.composition.supervisor import Supervisor
 from swarm_consensus.composition.swarm_file import load_swarm
 from swarm_consensus.decision.types import Decision
-from swarm_consensus.demo.digits import LABELS, TrainedModel, train
-from swarm_consensus.demo.score import Sign, SignScore, fuse_centrally, guess
-from swarm_consensus.demo.stage import Stage
-from swarm_consensus.demo.views import look, scene_of, view_of
+from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
+from swarm_consensus.examples.demo.score import Sign, SignScore, fuse_centrally, guess
+from swarm_consensus.examples.demo.stage import Stage
+from swarm_consensus.examples.demo.views import look, scene_of, view_of
 from swarm_consensus.protocols.values import value
 
 # Generous timeouts, since the machine may be busy.

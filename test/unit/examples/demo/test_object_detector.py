@@ -6,18 +6,18 @@ import hashlib
 from pathlib import Path
 import re
 
+from detector_training.scoring import score
+from detector_training.train import MODEL, RANGES_M
+from detector_training.views import HEIGHT, IGNORED, WIDTH, render
 import numpy as np
 import onnx
 import pytest
 
-from swarm_consensus.demo.object_detector.scoring import score
-from swarm_consensus.demo.object_detector.train import MODEL, RANGES_M
-from swarm_consensus.demo.object_detector.views import HEIGHT, IGNORED, WIDTH, render
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.embedded.physics import missing
 
 needs_mujoco = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
-FOLDER = Path(__file__).resolve().parents[3] / 'models'
+FOLDER = Path(__file__).resolve().parents[4] / 'models'
 CARD = (FOLDER / 'object_detector.md').read_text()
 
 

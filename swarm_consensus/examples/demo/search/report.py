@@ -11,7 +11,7 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
-from swarm_consensus.demo.search.mission import (
+from swarm_consensus.examples.demo.search.mission import (
     SPLIT_FROM_S,
     SPLIT_TO_S,
     FoundObject,

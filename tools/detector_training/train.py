@@ -1,7 +1,7 @@
 """
 Trains the simulation's detector on rendered views and exports it as ONNX.
 
-    python -m swarm_consensus.demo.object_detector.train
+    python -m detector_training.train
 
 Requires PyTorch; the CPU build is enough. Training and testing use different arenas.
 """
@@ -16,8 +16,8 @@ from pathlib import Path
 import sys
 import time
 
-from swarm_consensus.demo.object_detector.scoring import score
-from swarm_consensus.demo.object_detector.views import HEIGHT, WIDTH, render
+from detector_training.scoring import score
+from detector_training.views import HEIGHT, WIDTH, render
 from swarm_consensus.simulation.embedded.arena import LABELS
 from swarm_consensus.simulation.embedded.physics import missing
 
@@ -55,8 +55,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
     views = render(first, options.views, RANDOMIZED, rendered)
     # Imported late because these modules import PyTorch.
-    from swarm_consensus.demo.object_detector.learning import learn
-    from swarm_consensus.demo.object_detector.network import write
+    from detector_training.learning import learn
+    from detector_training.network import write
 
     def said(step: int, loss: float) -> None:
         print(f'step {step} of {options.steps}, loss {loss:.3f}', flush=True)

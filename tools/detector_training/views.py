@@ -14,7 +14,7 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.demo.object_detector.scenes import random_image, random_scene
+from detector_training.scenes import random_image, random_scene
 from swarm_consensus.protocols.values import value
 from swarm_consensus.simulation.embedded.arena import (
     HEIGHT_M,

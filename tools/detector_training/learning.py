@@ -9,15 +9,8 @@ from PIL import Image
 import torch
 from torch import Tensor, nn
 
-from swarm_consensus.demo.object_detector.network import CELL, SIDE, Network, centres
-from swarm_consensus.demo.object_detector.views import (
-    HEIGHT,
-    IGNORED,
-    NOTHING,
-    SIDE_MIN,
-    WIDTH,
-    Views,
-)
+from detector_training.network import CELL, SIDE, Network, centres
+from detector_training.views import HEIGHT, IGNORED, NOTHING, SIDE_MIN, WIDTH, Views
 from swarm_consensus.simulation.embedded.arena import LABELS
 
 # Images per batch, and their width and height. Crops leave out most of the background.

@@ -26,7 +26,11 @@ def search_file() -> Path:
 
 def tour_command(swarm: Swarm, *arguments: str) -> ProcessCommand:
     """Return the command that adds the search tasks to a swarm."""
-    words = 'swarm_consensus.demo.object_tour', *arguments, *(each.name for each in swarm.robots)
+    words = (
+        'swarm_consensus.examples.demo.object_tour',
+        *arguments,
+        *(each.name for each in swarm.robots),
+    )
     return ProcessCommand('tasks', '', (sys.executable, '-m', *words))
 
 

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.decision.policy import Policy
-from swarm_consensus.demo.search.eyes import Eyes
+from swarm_consensus.examples.demo.search.eyes import Eyes
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.map.pages import MapPage

@@ -3,7 +3,7 @@ Demo in which robots search for objects and visit each: `swarm sim FILE --ros --
 
 It uses only the public client. Each viewpoint and each map object is a task.
 
-    python -m swarm_consensus.demo.object_tour robot_1 robot_2
+    python -m swarm_consensus.examples.demo.object_tour robot_1 robot_2
 """
 
 from __future__ import annotations

@@ -12,16 +12,16 @@ import pytest
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.demo.search import report
-from swarm_consensus.demo.search.mission import (
+from swarm_consensus.examples.demo.search import report
+from swarm_consensus.examples.demo.search.mission import (
     FoundObject,
     Search,
     SearchOptions,
     SearchOutcome,
     SearchScore,
 )
-from swarm_consensus.demo.search.movers import Movers
-from swarm_consensus.demo.search.robot import INSPECT, PAGES, SearchRobot
+from swarm_consensus.examples.demo.search.movers import Movers
+from swarm_consensus.examples.demo.search.robot import INSPECT, PAGES, SearchRobot
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskEnded, TaskGo, TaskStop

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import math
 
 from swarm_consensus.client import Level, MapObject, Status
-from swarm_consensus.demo.search.mission import SearchScore
+from swarm_consensus.examples.demo.search.mission import SearchScore
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.simulation.embedded.arena import Thing
