@@ -233,7 +233,7 @@ setup(
             f'consensus_node = {PACKAGE}.nodes.consensus_node:main',
             f'sim_node = {PACKAGE}.simulation.node.sim_node:main',
             f'gazebo_node = {PACKAGE}.simulation.gazebo.gazebo_node:main',
-            f'view_node = {PACKAGE}.live.view_node:main',
+            f'view_node = {PACKAGE}.views.live.view_node:main',
             f'agent_node = {PACKAGE}.features.agents.node:main',
             f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',
             f'velocity_gate = {PACKAGE}.features.stop.node.velocity_gate:main',

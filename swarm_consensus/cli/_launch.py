@@ -30,7 +30,7 @@ from swarm_consensus.composition.rule_warnings import rule_warnings
 from swarm_consensus.composition.supervision import EXIT_CONFIGURATION
 from swarm_consensus.composition.swarm import Swarm
 from swarm_consensus.composition.swarm_file import load_swarm
-from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
+from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 RESPAWN_DELAY = 2.0  # s
 

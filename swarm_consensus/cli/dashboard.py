@@ -13,7 +13,7 @@ import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from swarm_consensus.live.access import Access
+    from swarm_consensus.views.live.access import Access
 
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
@@ -59,7 +59,7 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print('the dashboard needs aiohttp: pip install aiohttp plotly', file=sys.stderr)
         return 2
-    from swarm_consensus.live.access import Access, AccessError, token_from
+    from swarm_consensus.views.live.access import Access, AccessError, token_from
 
     if bool(arguments.certificate) != bool(arguments.key):
         print('give --certificate and --key together', file=sys.stderr)
@@ -94,8 +94,8 @@ def run(arguments: argparse.Namespace) -> int:
 async def _serve(arguments: argparse.Namespace, access: Access, tls: ssl.SSLContext | None) -> int:
     from aiohttp import web
 
-    from swarm_consensus.live.listener import Listener
-    from swarm_consensus.live.server import LOOPBACK_HOSTS, Dashboard, DashboardSettings
+    from swarm_consensus.views.live.listener import Listener
+    from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, DashboardSettings
 
     hosts = LOOPBACK_HOSTS if is_loopback(arguments.host) else ()
     stop = asyncio.Event()

@@ -12,13 +12,13 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._arguments import quantity
+from swarm_consensus.cli._feed.formats import open_source, require
+from swarm_consensus.cli._feed.source import SECOND, FeedError, FeedSource, SourceMessage
 from swarm_consensus.cli._printing import escaped
-from swarm_consensus.feed.formats import open_source, require
-from swarm_consensus.feed.source import SECOND, FeedError, FeedSource, SourceMessage
 
 if TYPE_CHECKING:
-    from swarm_consensus.feed.player import FeedPlayer
-    from swarm_consensus.feed.results import Results
+    from swarm_consensus.cli._feed.player import FeedPlayer
+    from swarm_consensus.cli._feed.results import Results
 
 LABELS_SHOWN = 10
 # Maximum time for the --model robot to load its model. A failure is reported immediately.
@@ -103,17 +103,17 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _feed(arguments: argparse.Namespace) -> None:
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.feed.local_robot import LocalRobot
-    from swarm_consensus.feed.player import FeedPlayer
-    from swarm_consensus.feed.robots import find_consumers, publisher_of
-    from swarm_consensus.feed.routes import parse_choices, plan
-    from swarm_consensus.feed.session import Session
+    from swarm_consensus.cli._feed.local_robot import LocalRobot
+    from swarm_consensus.cli._feed.player import FeedPlayer
+    from swarm_consensus.cli._feed.robots import find_consumers, publisher_of
+    from swarm_consensus.cli._feed.routes import parse_choices, plan
+    from swarm_consensus.cli._feed.session import Session
 
     source = open_source(arguments.source, arguments.fps)
     choices = parse_choices(arguments.topic, source.streams)
     if arguments.output:
         require('av', 'writing a video')
-        from swarm_consensus.feed.video import check_output
+        from swarm_consensus.cli._feed.video import check_output
 
         check_output(arguments.output, arguments.source)
     with ExitStack() as stack:
@@ -152,7 +152,7 @@ def _open_videos(
     stack: ExitStack, results: Sequence[Results], arguments: argparse.Namespace
 ) -> None:
     """Open a video for each detector; it is finalized when the stack closes."""
-    from swarm_consensus.feed.video import VideoWriter, check_output
+    from swarm_consensus.cli._feed.video import VideoWriter, check_output
 
     def finish(each: Results, writer: VideoWriter) -> None:
         each.writer = None

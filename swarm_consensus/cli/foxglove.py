@@ -8,9 +8,9 @@ import sys
 
 from swarm_consensus.cli._arguments import file_name
 from swarm_consensus.cli._printing import print_json
-from swarm_consensus.composition.foxglove import foxglove_json
 from swarm_consensus.composition.problems import SwarmFileError
 from swarm_consensus.composition.swarm_file import load_swarm
+from swarm_consensus.views.foxglove import foxglove_json
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

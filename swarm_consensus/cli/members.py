@@ -18,8 +18,8 @@ from swarm_consensus.views.text import plain, sight
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient
-    from swarm_consensus.live.listener import Listener
     from swarm_consensus.runtime.events import Peer, RobotStatus
+    from swarm_consensus.views.live.listener import Listener
     from swarm_consensus.views.values import RobotRow
 
 # Robots report their perception health once per second.
@@ -164,7 +164,7 @@ def run(arguments: argparse.Namespace) -> int:
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.live.listener import Listener
+    from swarm_consensus.views.live.listener import Listener
 
     async def question(client: AsyncioSwarmClient) -> int:
         status = await client.status()

@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace) -> int:
         return _mend(arguments.mend)
     from swarm_consensus.cli._silence import warn_of_silence
     from swarm_consensus.cli.echo import Lanes, describe
-    from swarm_consensus.live.bag import Bag, record
+    from swarm_consensus.views.live.bag import Bag, record
 
     stop = threading.Event()
     # Also stop cleanly when the terminal closes, e.g. after a lost SSH connection.

@@ -10,8 +10,8 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._arguments import file_name
+from swarm_consensus.cli._feed.formats import format_of
 from swarm_consensus.cli._printing import escaped
-from swarm_consensus.feed.formats import format_of
 
 if TYPE_CHECKING:
     from swarm_consensus.recording.replay import Replayed

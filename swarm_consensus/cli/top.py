@@ -13,7 +13,7 @@ from swarm_consensus.views.text import NO_ROBOT, render
 from swarm_consensus.views.values import SwarmView
 
 if TYPE_CHECKING:
-    from swarm_consensus.live.listener import Listener
+    from swarm_consensus.views.live.listener import Listener
 
 # Minimum and maximum time to listen; robots report their status once per second.
 LISTEN_S, LISTEN_MAX_S = 3.0, 10.0
@@ -53,7 +53,7 @@ def run(arguments: argparse.Namespace) -> int:
     from rich.console import Console
     from rich.live import Live
 
-    from swarm_consensus.live.listener import Listener
+    from swarm_consensus.views.live.listener import Listener
 
     console = Console()
     with Listener(arguments.swarm) as listener:

@@ -15,7 +15,7 @@ MODULES = {
     CONSENSUS_NODE: 'swarm_consensus.nodes.consensus_node',
     INFERENCE_NODE: 'swarm_consensus.inference.node.inference_node',
     AGENT_NODE: 'swarm_consensus.features.agents.node',
-    VIEW_NODE: 'swarm_consensus.live.view_node',
+    VIEW_NODE: 'swarm_consensus.views.live.view_node',
     SIM_NODE: 'swarm_consensus.simulation.node.sim_node',
     GAZEBO_NODE: 'swarm_consensus.simulation.gazebo.gazebo_node',
     GAZEBO_BRIDGE: 'swarm_consensus.simulation.gazebo.gazebo_bridge',

@@ -23,7 +23,7 @@ from swarm_consensus.composition.schema import (
     WORKER,
 )
 from swarm_consensus.composition.value_check import describe_range
-from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
+from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 BEGIN = '<!-- parameters:begin -->'
 END = '<!-- parameters:end -->'

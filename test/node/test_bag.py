@@ -42,7 +42,7 @@ def test_decisions_beliefs_statuses_and_frames_are_in_the_file(processes, tmp_pa
     swarm = RobotProcesses(processes, 3)
     swarm.start_all()
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'record', '-o', str(path)]
-    processes.start([sys.executable, '-m', 'swarm_consensus.live.view_node'], 'view_node')
+    processes.start([sys.executable, '-m', 'swarm_consensus.views.live.view_node'], 'view_node')
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
         drawn = probe.collect(MarkerArray, '/swarm_markers', LATCHED)

@@ -26,7 +26,7 @@ TOPIC = '/swarm_markers'
 
 
 def start_view(processes: ProcessGroup, **parameters: Any) -> Process:
-    command = [sys.executable, '-m', 'swarm_consensus.live.view_node', '--ros-args']
+    command = [sys.executable, '-m', 'swarm_consensus.views.live.view_node', '--ros-args']
     for name, value in parameters.items():
         command += ['-p', f'{name}:={json.dumps(value)}']
     return processes.start(command, 'view_node')

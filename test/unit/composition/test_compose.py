@@ -711,5 +711,5 @@ def test_the_node_for_people_is_of_no_robot_and_hears_as_the_robots_do(tmp_path:
     assert spec.environment == middleware.environment(swarm.network)
     (command,) = node_commands([spec], tmp_path)
     assert command.label == 'view_node'
-    assert command.arguments[1:3] == ('-m', 'swarm_consensus.live.view_node')
+    assert command.arguments[1:3] == ('-m', 'swarm_consensus.views.live.view_node')
     assert (tmp_path / 'view_node.yaml').exists()

@@ -20,7 +20,7 @@ def assigned(kind: type) -> set[str]:
         ('swarm_consensus.nodes.consensus_node', 'ConsensusNode'),
         ('swarm_consensus.inference.node.inference_node', 'InferenceNode'),
         ('swarm_consensus.simulation.node.sim_node', 'SimNode'),
-        ('swarm_consensus.live.view_node', 'ViewNode'),
+        ('swarm_consensus.views.live.view_node', 'ViewNode'),
     ],
 )
 def test_a_node_leaves_the_attributes_of_rclpy_alone(module: str, name: str) -> None:

@@ -29,9 +29,9 @@ from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.features.agents.assistant.approvals import Approvals, answer, open_questions
 from swarm_consensus.features.agents.assistant.grants import Grants
 from swarm_consensus.features.agents.assistant.server import make_server
-from swarm_consensus.live.access import Access
-from swarm_consensus.live.listener import Listener
-from swarm_consensus.live.server import Dashboard, DashboardSettings
+from swarm_consensus.views.live.access import Access
+from swarm_consensus.views.live.listener import Listener
+from swarm_consensus.views.live.server import Dashboard, DashboardSettings
 
 TOKEN = 'correct horse battery'
 EVIL = '<img src=x onerror=alert(1)>'

@@ -24,8 +24,8 @@ from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithP
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.features.objects.perception.rigid import Transform, matrix
-from swarm_consensus.live.listener import Listener
 from swarm_consensus.msg import ObjectMap
+from swarm_consensus.views.live.listener import Listener
 
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 

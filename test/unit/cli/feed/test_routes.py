@@ -4,8 +4,14 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.feed.routes import FeedTarget, Input, parse_choices, plan
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole, SourceTopic
+from swarm_consensus.cli._feed.routes import FeedTarget, Input, parse_choices, plan
+from swarm_consensus.cli._feed.source import (
+    COMPRESSED_IMAGE,
+    IMAGE,
+    FeedError,
+    SensorRole,
+    SourceTopic,
+)
 
 
 def robot(name: str, kind: str = IMAGE) -> FeedTarget:

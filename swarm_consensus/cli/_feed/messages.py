@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 import PIL.Image
 from sensor_msgs.msg import CompressedImage, Image
 
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE
+from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE
 from swarm_consensus.inference.compressed import decode
 from swarm_consensus.inference.detection.drawing import as_rgb
 from swarm_consensus.inference.node.image_messages import PIXELS_MAX

@@ -11,8 +11,8 @@ from rclpy.serialization import deserialize_message
 from rosbags.interfaces import Connection
 from rosbags.rosbag2 import Reader
 
-from swarm_consensus.feed.messages import headers, message_class
-from swarm_consensus.feed.source import (
+from swarm_consensus.cli._feed.messages import headers, message_class
+from swarm_consensus.cli._feed.source import (
     COMPRESSED_IMAGE,
     IMAGE,
     SECOND,

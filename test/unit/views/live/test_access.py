@@ -7,7 +7,7 @@ import stat
 
 import pytest
 
-from swarm_consensus.live.access import Access, AccessError, token_from
+from swarm_consensus.views.live.access import Access, AccessError, token_from
 
 TOKEN = 'correct horse battery'
 

@@ -20,13 +20,13 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.validate_topic_name import validate_topic_name
 from visualization_msgs.msg import MarkerArray
 
-from swarm_consensus.composition.view_parameters import MARKERS_TOPIC, VIEW_PARAMETERS
-from swarm_consensus.live.marker_messages import marker_array
-from swarm_consensus.live.swarm_observer import SwarmObserver
 from swarm_consensus.nodes.executor import program
 from swarm_consensus.nodes.managed import ManagedNode, StartError
 from swarm_consensus.nodes.parameters import NodeParameters
+from swarm_consensus.views.live.marker_messages import marker_array
+from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.markers import Marker, markers
+from swarm_consensus.views.settings import MARKERS_TOPIC, VIEW_PARAMETERS
 
 # Maximum wait in seconds at shutdown for viewers to receive the empty marker array.
 LEAVE_S = 1.0

@@ -24,8 +24,6 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 
 from swarm_consensus.client import MissionList, ObjectList, SwarmClient, TaskList
-from swarm_consensus.live.graph import topics_of
-from swarm_consensus.live.stage_statuses import stage_status
 from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
 from swarm_consensus.nodes.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.nodes.convert import (
@@ -36,6 +34,8 @@ from swarm_consensus.nodes.convert import (
 )
 from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.holds import hold_alarms
+from swarm_consensus.views.live.graph import topics_of
+from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import Place
 from swarm_consensus.views.values import MissionLine, ObjectLine, SwarmView, TaskLine, WorkView

@@ -15,15 +15,21 @@ from diagnostic_msgs.msg import DiagnosticArray
 from rclpy.duration import Duration
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
-from swarm_consensus.feed.messages import converted, headers, message_class
-from swarm_consensus.feed.results import Results
-from swarm_consensus.feed.routes import FeedPlan, FeedTarget, Input, Route
-from swarm_consensus.feed.session import Session
-from swarm_consensus.feed.source import SECOND, FeedError, FeedSource, SensorRole, SourceMessage
+from swarm_consensus.cli._feed.messages import converted, headers, message_class
+from swarm_consensus.cli._feed.results import Results
+from swarm_consensus.cli._feed.routes import FeedPlan, FeedTarget, Input, Route
+from swarm_consensus.cli._feed.session import Session
+from swarm_consensus.cli._feed.source import (
+    SECOND,
+    FeedError,
+    FeedSource,
+    SensorRole,
+    SourceMessage,
+)
 from swarm_consensus.inference.errors import FrameError
-from swarm_consensus.live.stage_statuses import stage_status
 from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.views.detectors import DETECTION, OK
+from swarm_consensus.views.live.stage_statuses import stage_status
 
 QOS = {
     SensorRole.TF: QoSProfile(depth=100),

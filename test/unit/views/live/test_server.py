@@ -26,9 +26,15 @@ from swarm_consensus.client import (
 )
 from swarm_consensus.client.values import with_stamp
 from swarm_consensus.decision.types import Decision, Level
-from swarm_consensus.live import server
-from swarm_consensus.live.access import Access
-from swarm_consensus.live.server import HEADERS, PAGE, Dashboard, DashboardSettings, plotly_file
+from swarm_consensus.views.live import server
+from swarm_consensus.views.live.access import Access
+from swarm_consensus.views.live.server import (
+    HEADERS,
+    PAGE,
+    Dashboard,
+    DashboardSettings,
+    plotly_file,
+)
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import SwarmView
 

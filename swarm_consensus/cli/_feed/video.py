@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageOps
 
-from swarm_consensus.feed.messages import image_message
-from swarm_consensus.feed.source import (
+from swarm_consensus.cli._feed.messages import image_message
+from swarm_consensus.cli._feed.source import (
     IMAGE,
     SECOND,
     FeedError,

@@ -20,17 +20,17 @@ from swarm_testing.commands import swarm
 from swarm_testing.patience import WAIT_S
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 
-from swarm_consensus.cli.feed import add_arguments
-from swarm_consensus.feed.formats import open_source
-from swarm_consensus.feed.messages import converted, image_message
-from swarm_consensus.feed.source import (
+from swarm_consensus.cli._feed.formats import open_source
+from swarm_consensus.cli._feed.messages import converted, image_message
+from swarm_consensus.cli._feed.source import (
     COMPRESSED_IMAGE,
     IMAGE,
     FeedError,
     SensorRole,
     SourceMessage,
 )
-from swarm_consensus.feed.video import VideoFile, VideoWriter, Webcam
+from swarm_consensus.cli._feed.video import VideoFile, VideoWriter, Webcam
+from swarm_consensus.cli.feed import add_arguments
 from swarm_consensus.recording.journal import JournalWriter
 
 LOGGED_NS = 1_700_000_000 * SECOND

@@ -11,10 +11,10 @@ import numpy as np
 from numpy.typing import NDArray
 from vision_msgs.msg import Detection2DArray
 
-from swarm_consensus.feed.messages import pixels_of
-from swarm_consensus.feed.routes import FeedTarget
-from swarm_consensus.feed.session import Session
-from swarm_consensus.feed.source import FeedError
+from swarm_consensus.cli._feed.messages import pixels_of
+from swarm_consensus.cli._feed.routes import FeedTarget
+from swarm_consensus.cli._feed.session import Session
+from swarm_consensus.cli._feed.source import FeedError
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.detection.drawing import draw
 from swarm_consensus.inference.node.detector_status import summary
@@ -22,7 +22,7 @@ from swarm_consensus.nodes.convert import stamp_to_ns
 from swarm_consensus.views.detectors import ERROR, StageStatus
 
 if TYPE_CHECKING:
-    from swarm_consensus.feed.video import VideoWriter
+    from swarm_consensus.cli._feed.video import VideoWriter
 
 DEPTH = 100
 # An image counts as lost after this time or this multiple of the slowest response.

@@ -23,7 +23,6 @@ from visualization_msgs.msg import MarkerArray
 
 from swarm_consensus import msg
 from swarm_consensus.features.event_log.protocol.mcap import QOS_KEY
-from swarm_consensus.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
 from swarm_consensus.nodes.definitions import definition
 from swarm_consensus.nodes.executor import make_context, make_executor
 from swarm_consensus.nodes.offered_qos import qos_text
@@ -31,6 +30,7 @@ from swarm_consensus.nodes.participant import destroy_last_node
 from swarm_consensus.nodes.serialized import frame_from_serialized
 from swarm_consensus.recording.growing_file import GrowingFile
 from swarm_consensus.runtime.events import FrameArrived
+from swarm_consensus.views.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
 
 LOOK_AROUND_S = 0.5
 # Interval between flushes to disk.

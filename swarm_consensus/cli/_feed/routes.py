@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from os.path import commonprefix
 
+from swarm_consensus.cli._feed.source import FeedError, SensorRole, SourceTopic
 from swarm_consensus.composition.picture_topics import beside
-from swarm_consensus.feed.source import FeedError, SensorRole, SourceTopic
 from swarm_consensus.protocols.values import value
 
 

@@ -13,8 +13,8 @@ from typing import Any
 from swarm_consensus.composition.parameter import Value
 from swarm_consensus.composition.renaming import resolved
 from swarm_consensus.composition.swarm import Swarm
-from swarm_consensus.composition.view_parameters import VIEW_PARAMETERS
 from swarm_consensus.protocols.json_text import json_text
+from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 Panel = dict[str, Any]
 # Panel settings by panel name, and a binary tree of their positions on screen.

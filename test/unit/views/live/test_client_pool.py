@@ -10,8 +10,8 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import RobotNotFoundError
-from swarm_consensus.live import client_pool
-from swarm_consensus.live.client_pool import CLIENTS_MAX, ClientPool
+from swarm_consensus.views.live import client_pool
+from swarm_consensus.views.live.client_pool import CLIENTS_MAX, ClientPool
 
 
 def run(scenario: Callable[[ClientPool], Awaitable[None]]) -> None:

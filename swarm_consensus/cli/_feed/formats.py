@@ -6,7 +6,7 @@ from enum import Enum
 from importlib.util import find_spec
 from pathlib import Path
 
-from swarm_consensus.feed.source import FeedError, FeedSource
+from swarm_consensus.cli._feed.source import FeedError, FeedSource
 
 IMAGE_SUFFIXES = ('.bmp', '.jpeg', '.jpg', '.pgm', '.png', '.ppm', '.tif', '.tiff', '.webp')
 VIDEO_SUFFIXES = ('.avi', '.m4v', '.mkv', '.mov', '.mp4', '.mpeg', '.mpg', '.ts', '.webm')
@@ -66,11 +66,11 @@ def open_source(path: Path, fps: float) -> FeedSource:
         )
     if found is Format.RECORDING:
         require('rosbags', 'reading a recording')
-        from swarm_consensus.feed.recording import Recording
+        from swarm_consensus.cli._feed.recording import Recording
 
         return Recording(path)
     if found is Format.IMAGES:
-        from swarm_consensus.feed.images import ImageFiles
+        from swarm_consensus.cli._feed.images import ImageFiles
 
         return ImageFiles(path, image_files(path), fps)
     if path.is_dir():
@@ -79,7 +79,7 @@ def open_source(path: Path, fps: float) -> FeedSource:
             '.db3 file in it, name that file'
         )
     require('av', 'reading a video')
-    from swarm_consensus.feed.video import VideoFile, Webcam
+    from swarm_consensus.cli._feed.video import VideoFile, Webcam
 
     # FFmpeg reads many more formats than VIDEO_SUFFIXES lists.
     return Webcam(str(path)) if found is Format.WEBCAM else VideoFile(path)

@@ -16,11 +16,11 @@ from rcl_interfaces.srv import GetParameters, ListParameters
 from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.parameter import parameter_value_to_python
 
+from swarm_consensus.cli._feed.routes import FeedTarget, Input, resolved
+from swarm_consensus.cli._feed.session import NODE, Session
+from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole
 from swarm_consensus.composition.node_names import CONSENSUS_NODE
 from swarm_consensus.composition.picture_topics import camera_info_topic, places_topic
-from swarm_consensus.feed.routes import FeedTarget, Input, resolved
-from swarm_consensus.feed.session import NODE, Session
-from swarm_consensus.feed.source import COMPRESSED_IMAGE, IMAGE, FeedError, SensorRole
 from swarm_consensus.inference.node.sensors import TOPICS
 from swarm_consensus.inference.spec import InputKind
 
